@@ -194,6 +194,6 @@ class Replacement(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    sys.path.append(os.path.join(os.path.dirname(__file__), "../e2e/support"))
-    import runner
+    sys.path.append(os.path.join(os.path.dirname(__file__), "../e2e"))
+    from support import runner
     runner.main()

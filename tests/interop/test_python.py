@@ -14,10 +14,9 @@ import unittest
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e/support"))
-import cell
-from session import (CALL_S, Session, channel_to, command, coord, execute, grpc, health, printable,
-                     status_name, unary)
+sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
+from support import cell
+from session import CALL_S, Session, channel_to, command, coord, execute, grpc, health, printable, status_name, unary
 
 cell.PORTS = range(7900, 7950)
 SERVING, NOT_SERVING, SERVICE_UNKNOWN = 1, 2, 3

@@ -8,9 +8,8 @@ import ssl
 import urllib.error
 import urllib.request
 
-import cell
-import secure
-from containers import must
+from support import cell, secure
+from support.containers import must
 
 SERVER = "https://127.0.0.1:6443"
 TOKEN = "test"

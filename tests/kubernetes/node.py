@@ -12,8 +12,8 @@ import threading
 import time
 import urllib.request
 
-import cell
-from containers import must
+from support import cell
+from support.containers import must
 
 GATEWAY = "10.0.0.1"
 DOMAIN = "default.svc.cluster.local"

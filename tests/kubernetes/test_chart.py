@@ -10,11 +10,10 @@ import signal
 import tempfile
 import unittest
 
-import cell
+from support import cell, release
+from support.containers import must
 import node
-import release
 from cluster import Cluster
-from containers import must
 
 CHART = os.path.join(cell.ROOT, "tools/container/chart")
 OLD_CHART = os.path.join(release.V0_4.tree, "tools/container/chart")

@@ -5,8 +5,7 @@ import collections
 import contextlib
 from typing import Any
 
-import cell
-import outside
+from support import cell, outside
 from network import NotPermitted
 
 

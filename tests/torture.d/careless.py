@@ -13,8 +13,8 @@ import threading
 import time
 from typing import Any
 
-import cell
-from memory_cell import DiskCell
+from support import cell
+from support.memory_cell import DiskCell
 from run import ANOMALY, ENDED, NO_PROGRESS, OK, TOO_LITTLE, Failed
 
 WAIT = ("--wait", "3s")

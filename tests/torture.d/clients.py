@@ -9,7 +9,7 @@ import os
 import subprocess
 import time
 
-import cell
+from support import cell
 
 CLIENT = os.path.join(cell.HELPERS, "torture-client")
 WORKERS = ("registers=4", "readers=1", "locks=4", "keepers=5", "elections=2", "watches=2")

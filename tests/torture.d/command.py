@@ -6,7 +6,7 @@ import os
 import shutil
 import sys
 
-import cell
+from support import cell
 import run as runs
 import zookeeper_run
 

@@ -4,7 +4,7 @@ import collections
 import os
 import subprocess
 
-import cell
+from support import cell
 
 JUDGE = os.path.join(cell.TEST_BIN, "coord-history")
 ANOMALY, GAVE_UP = 10, 11  # its status

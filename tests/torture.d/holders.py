@@ -11,7 +11,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-import cell
+from support import cell
 
 TTL_S = 4
 WITNESSED_S = 1.5  # no lease ends so soon after the kill

@@ -9,7 +9,7 @@ import statistics
 import sys
 import tempfile
 
-import cell
+from support import cell
 import mutant
 
 # Of tests/mutants.d those that torture must find by itself, as an anomaly.

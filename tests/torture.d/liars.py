@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import byzantine
+from support import byzantine
 import faults
 from faults import of
 

@@ -5,9 +5,7 @@ import os
 import re
 import shutil
 
-import byzantine
-import cell
-import secure
+from support import byzantine, cell, secure
 from network import Loopback, NotPermitted, command
 
 PORT = 7400

@@ -11,7 +11,7 @@ import os
 import shutil
 import subprocess
 
-import cell
+from support import cell
 
 CUT = 1000  # permille
 CLONE_NEWNS = 0x20000

@@ -6,7 +6,7 @@ import os
 import shutil
 from typing import Any
 
-import cell
+from support import cell
 from faults import heal, hosts_of, kill_leader, of
 
 FAULTS: list[Any] = []

@@ -2,9 +2,9 @@
 
 import json
 
-import cell
-from cell import REMOVED
-from faults import OTHERS, heal, kill_leader, hosts_of, of
+from support import cell
+from support.cell import REMOVED
+from faults import OTHERS, heal, hosts_of, kill_leader, of
 
 REPLACE_S = 60
 

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 
-import cell
+from support import cell
 import faults
 import histories
 import leases

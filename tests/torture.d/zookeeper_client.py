@@ -18,8 +18,8 @@ import threading
 import time
 import traceback
 
-import jute
-from jute import Client, Refused, number, sized
+from support import jute
+from support.jute import Client, Refused, number, sized
 
 WORKERS = 3
 TIMEOUT_MS = 2000

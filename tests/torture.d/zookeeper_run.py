@@ -13,8 +13,7 @@ import subprocess
 import sys
 from typing import Any
 
-import cell
-import relays
+from support import cell, relays
 import run as runs
 from run import ANOMALY, ENDED, NO_PROGRESS, TOO_LITTLE, Failed
 
@@ -98,7 +97,7 @@ class Run(runs.Run):
             *map(str, self.ports[host])]
         with open(self._log(host, port), "ab") as log:
             self.programs[host, port] = cell.spawn(
-                self.network.inside(host, command), env={**self.cell.environment(), "PYTHONPATH": cell.HERE},
+                self.network.inside(host, command), env={**self.cell.environment(), "PYTHONPATH": cell.E2E},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def _end(self, *places: tuple[int, int]) -> None:

@@ -10,8 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../e2e/support"))
-import cell
-import secure
+from support import cell, secure
 
 CROWD = os.path.join(cell.HELPERS, "crowd")
 PATIENCE_S = 120

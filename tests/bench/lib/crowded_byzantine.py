@@ -4,9 +4,9 @@ import concurrent.futures
 import threading
 import time
 
+from support import byzantine
 import crowded
 from crowded import Dimension
-import byzantine
 
 DIMENSIONS = (
     Dimension("sessions", "sessions", 50, 5000, 1),

@@ -2,9 +2,8 @@
 
 import concurrent.futures
 
+from support import jute, relays
 from crowded import PATIENCE_S, Crowded, Dimension
-import jute
-import relays
 
 MIB = 1024 * 1024
 MULTI_READ = 22

@@ -9,36 +9,10 @@ import re
 import time
 import unittest
 
-import cell
-import byzantine
+from support import byzantine, cell
+from support.byzantine import Restored, restore
 
 LARGE = "x" * 200_000  # three of them make a file of several pieces
-
-
-def restore(own, server, file, epoch, *options, clock=0):
-    """The command's wall clock is `clock` seconds ahead."""
-    env = {**os.environ, "LD_PRELOAD": os.path.join(cell.HELPERS, "failing-clock.so"), "COORD_FAILING_CLOCK": str(clock),
-           "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
-    return cell.run([cell.COORDD, "restore", "--byzantine", "--dir", server.directory, "--id", str(server.id),
-                     "--members", own.members, "--epoch", str(epoch), *options, file], env=env)
-
-
-class Restored(byzantine.Byzantine):
-    """Other machines with other keys. `epochs` has those that differ from `epoch`, by member."""
-
-    def __init__(self, file, epoch, *options, epochs=None):
-        super().__init__()
-        self.arguments = file, epoch, options, epochs or {}
-        self.fingerprints = []
-
-    def init(self):
-        file, epoch, options, epochs = self.arguments
-        for server in self.servers:
-            os.mkdir(server.directory, 0o700)
-            self.certs.install(server.id, server.directory)
-            done = restore(self, server, file, epochs.get(server.id, epoch), *options)
-            assert done.returncode == 0, done.stderr
-            self.fingerprints.append(done.stdout.split()[-1])
 
 
 class Backups(unittest.TestCase):

@@ -8,9 +8,7 @@ import sys
 import unittest
 import urllib.request
 
-import cell
-import byzantine
-import package
+from support import byzantine, cell, package
 
 
 class BesideAFalseStatus(unittest.TestCase):

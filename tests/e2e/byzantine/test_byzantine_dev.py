@@ -6,7 +6,7 @@ import signal
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 
 class Dev(unittest.TestCase):

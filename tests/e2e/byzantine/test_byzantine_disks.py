@@ -4,9 +4,7 @@
 import os
 import unittest
 
-import cell
-import byzantine
-import small_disk
+from support import byzantine, cell, small_disk
 
 SIZE_MIB = 32
 REFUSED = "the disks of the cell are full"

@@ -4,9 +4,7 @@
 import time
 import unittest
 
-import cell
-import byzantine
-import narrow
+from support import byzantine, cell, narrow
 
 ONE_WAY_MS = 150
 

@@ -6,8 +6,7 @@ import os
 import shutil
 import unittest
 
-import cell
-import byzantine
+from support import byzantine, cell
 
 SMALLEST = 1  # member
 VALUE = "x" * 200_000

@@ -6,9 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-import cell
-import byzantine
-import release
+from support import byzantine, cell, release
 
 LONG_S = 180
 

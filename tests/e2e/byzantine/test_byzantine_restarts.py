@@ -3,8 +3,7 @@
 
 import unittest
 
-import cell
-import byzantine
+from support import byzantine, cell
 
 
 class Restarts(unittest.TestCase):

@@ -8,10 +8,7 @@ import shutil
 import sqlite3
 import unittest
 
-import cell
-import byzantine
-import release
-import secure
+from support import byzantine, cell, release, secure
 
 USAGE, FOREIGN, CORRUPT, MISMATCH, TLS = 2, 12, 13, 15, 21
 

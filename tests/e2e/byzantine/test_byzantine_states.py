@@ -5,8 +5,7 @@ import glob
 import os
 import unittest
 
-import cell
-import byzantine
+from support import byzantine, cell
 
 SHORT_LOG = ("--checkpoint-slots", "8", "--log-keep-slots", "1")
 BEYOND_THE_LOG = 60  # writes; a server keeps 32 slots before its checkpoint

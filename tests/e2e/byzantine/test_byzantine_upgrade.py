@@ -9,9 +9,7 @@ import threading
 import time
 import unittest
 
-import cell
-import byzantine
-import release
+from support import byzantine, cell, release
 
 OLD = release.V0_3
 TRANSIENT = "lock", "--transient", "/order", "--", "true"

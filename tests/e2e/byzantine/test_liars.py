@@ -7,9 +7,8 @@ import re
 import signal
 import unittest
 
-import cell
-import byzantine
-from test_metrics import scrape
+from support import byzantine, cell
+from support.metrics import scrape
 
 # These leave two signed statements that contradict each other, or a signed invalid block.
 PROVABLE = {"equivocate", "two-blocks", "two-new-views", "invalid-block", "stale-high"}

@@ -8,9 +8,7 @@ import tempfile
 import time
 import unittest
 
-import cell
-import byzantine
-import secure
+from support import byzantine, cell, secure
 
 
 class Parties(unittest.TestCase):

@@ -14,15 +14,9 @@ import urllib.request
 
 import grpc
 
-import cell
-import jute
-import outside
-import package
-import relays
-import release
-import wire
-from test_forwarded import Forwarder
-from test_metrics import Plain, scrape
+from support import cell, jute, outside, package, relays, release, wire
+from support.forwarding import Forwarder
+from support.metrics import Plain, scrape
 
 TO_LEADER = ("coord-forward=leader",)
 INVALID_ARGUMENT, FAILED_PRECONDITION, UNAVAILABLE = 3, 9, 14

@@ -8,8 +8,7 @@ import random
 import socket
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 OK, INVALID, NO_NODE, STALE_SEQUENCER, EXPIRED, TOO_LARGE = 0, 1, 2, 8, 13, 17
 GRPC_OK, GRPC_UNIMPLEMENTED = 0, 12

@@ -12,9 +12,7 @@ import tempfile
 import time
 import unittest
 
-import cell
-import outside
-import secure
+from support import cell, outside, secure
 
 sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
 from members import Members

@@ -2,26 +2,10 @@
 """Clients that reach the cell only through haproxy or nginx, configured as for release 0.4.0.
 The clients of all balancers live through the same events of one cell."""
 
-import contextlib
-import os
-import pathlib
 import re
-import shutil
-import signal
-import socket
-import subprocess
 
-import cell
-import machines
-import secure
-
-OUTSIDER = os.path.join(cell.HELPERS, "outsider")
-MANUAL = pathlib.Path(cell.ROOT, "tests/e2e/cell/balancers_0.4.md").read_text(encoding="utf-8")
-PATH = os.environ["PATH"] + ":/usr/sbin"
-
-
-def configuration(heading):
-    return re.search(rf"## {heading}\n.*?```\w+\n(.*?)```", MANUAL, re.S)[1]
+from support import cell, machines, secure
+from support.balancers import Haproxy, Nginx, configuration
 
 
 def haproxy_http2():
@@ -31,92 +15,6 @@ def haproxy_http2():
 
 def unchecked(text):
     return re.sub(r".*(tcp-check|default-server check).*\n", "", text)
-
-
-class Balancer(contextlib.ExitStack):
-    """A balancer, and one client behind it."""
-
-    def __init__(self, own, name, text):
-        super().__init__()
-        self.cell, self.name, self.port, self.rounds = own, name, cell.free_ports(1), 0
-        self.folder = pathlib.Path(own.top, f"balancer-{self.port}")
-        self.folder.mkdir()
-        self.text = text.replace("10.0.0.9:7400", f"127.0.0.1:{self.port}")
-        for server in own.servers:
-            self.text = self.text.replace(f"10.0.0.{server.id}:7400", server.address)
-        self.process = None
-
-    def run(self, program, *arguments):
-        (self.folder / "conf").write_text(self.text)
-        self.process = self.enter_context(cell.Running(
-            [shutil.which(program, path=PATH) or program, *map(str, arguments)]))
-        self.callback(self.stop, self.process)
-        cell.until(self.listens, 10, f"{self.name} listens")
-
-    @staticmethod
-    def stop(running):
-        running.process.terminate()
-        running.wait()
-
-    def listens(self):
-        if self.process.process.poll() is not None:
-            raise AssertionError(f"{self.name}: {self.process.complained()}")
-        with socket.socket() as s:
-            return s.connect_ex(("127.0.0.1", self.port)) == 0
-
-    def restart(self):
-        self.stop(self.process)
-        self.start()
-
-    def connect(self, firewall, sessions):
-        self.client = self.enter_context(cell.Running(
-            [OUTSIDER, str(self.port), firewall, str(sessions)], stdin=subprocess.PIPE,
-            env=self.cell.environment()))
-
-    def begin_round(self):
-        self.rounds += 1
-        self.client.process.stdin.write(b"\n")
-        self.client.process.stdin.flush()
-
-    def jeopardies(self):
-        """Waits for the end of the round."""
-        try:
-            return int(self.client.line(self.rounds, seconds=30).split()[1])
-        except AssertionError as failure:
-            raise AssertionError(f"behind {self.name}: {failure}") from None
-
-
-class Haproxy(Balancer):
-    def start(self, *arguments):
-        if not self.text.startswith("global"):
-            self.text = (f"global\n maxconn 400\n nbthread 1\n"
-                         f" stats socket {self.folder}/admin level admin\n{self.text}")
-        self.run("haproxy", "-db", "-f", self.folder / "conf", *arguments)
-
-    def reload(self):
-        self.start("-sf", self.process.process.pid)
-
-    def tell(self, command, server):
-        with socket.socket(socket.AF_UNIX) as s:
-            s.connect(str(self.folder / "admin"))
-            s.sendall(f"{command} server coord/{'abc'[server.id - 1]}\n".encode())
-            s.recv(100)
-
-
-class Nginx(Balancer):
-    def start(self):
-        if not self.text.startswith("load_module"):
-            paths = "".join(f"{kind}_temp_path {self.folder};\n"
-                            for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-            self.text = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so;\n"
-                         f"daemon off; pid {self.folder}/pid; error_log stderr;\nevents {{}}\n"
-                         + self.text.replace("http {", "http {\naccess_log off;\n" + paths))
-            if os.geteuid() == 0:
-                self.text += "user root;\n"
-        self.run("nginx", "-c", self.folder / "conf")
-
-    def reload(self):
-        self.process.signal(signal.SIGHUP)
 
 
 class Balancers(cell.unittest.TestCase):

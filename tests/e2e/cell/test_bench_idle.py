@@ -5,7 +5,7 @@ take: they run, and say what they measured. The numbers mean nothing here."""
 import json
 import unittest
 
-import cell
+from support import cell
 
 SESSIONS = 40
 WATCHES = 1000

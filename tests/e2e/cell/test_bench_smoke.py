@@ -9,7 +9,7 @@ import shlex
 import signal
 import unittest
 
-import cell
+from support import cell
 
 TIMED = {"write-throughput-1000": (10, 1000), "write-throughput-100x1": (100, 100),
          "read-throughput-1000": (10, 1000), "read-throughput-100x1": (100, 100),

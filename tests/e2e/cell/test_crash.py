@@ -5,7 +5,7 @@ was acknowledged is ever missing, and a new leader serves soon."""
 import json
 import unittest
 
-import cell
+from support import cell
 
 ACKNOWLEDGED_AGAIN_MS = 8000  # half a second on an idle machine
 

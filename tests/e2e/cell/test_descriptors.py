@@ -9,7 +9,7 @@ import socket
 import stat
 import unittest
 
-import cell
+from support import cell
 
 SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 FILES = 160

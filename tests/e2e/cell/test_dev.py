@@ -13,7 +13,7 @@ import subprocess
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 
 class Dev(unittest.TestCase):

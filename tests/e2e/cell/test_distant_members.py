@@ -5,17 +5,10 @@ import asyncio
 import contextlib
 import unittest
 
-import cell
+from support import cell
+from support.forwarding import forward
 
 ROUND_TRIP_S = 0.56
-
-
-async def forward(reader, writer, delay_s=lambda: ROUND_TRIP_S / 2):
-    later = asyncio.get_running_loop().call_later
-    with contextlib.suppress(OSError):
-        while data := await reader.read(65536):
-            later(delay_s(), writer.write, data)
-    later(delay_s(), writer.close)
 
 
 class DistantMembers(unittest.IsolatedAsyncioTestCase):
@@ -29,7 +22,8 @@ class DistantMembers(unittest.IsolatedAsyncioTestCase):
                 await asyncio.sleep(ROUND_TRIP_S)  # the TCP handshake
                 far_reader, far_writer = await asyncio.open_connection("127.0.0.1", port)
                 with contextlib.closing(far_writer):
-                    await asyncio.gather(forward(reader, far_writer), forward(far_reader, writer))
+                    await asyncio.gather(forward(reader, far_writer, lambda: ROUND_TRIP_S / 2),
+                                         forward(far_reader, writer, lambda: ROUND_TRIP_S / 2))
 
         self.addCleanup((await asyncio.start_server(accept, "127.0.0.1", far.port)).close)
         own.init()

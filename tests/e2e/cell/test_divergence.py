@@ -5,14 +5,13 @@ the log, quarantine it, and it gets the state of another. Without a majority tha
 all of them stop."""
 
 import contextlib
-import ctypes
-import ctypes.util
 import json
 import sqlite3
 import struct
 import unittest
 
-import cell
+from support import cell
+from support.saved_state import MASK, checksum, put_about, signed
 
 SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 QUARANTINED = "quarantined until it"
@@ -21,19 +20,6 @@ FOUND_S = 60  # the states are compared each few seconds
 HALTED = 19
 LANES = (0x243f6a8885a308d3, 0x13198a2e03707344)  # of the state's hash
 CONTENT = 4  # the kind of a record
-MASK = 2**64 - 1
-
-_xxh = ctypes.CDLL(ctypes.util.find_library("xxhash") or "libxxhash.so.0").XXH3_64bits_withSeed
-_xxh.restype = ctypes.c_uint64
-_xxh.argtypes = (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64)
-
-
-def checksum(seed, data):
-    return _xxh(data, len(data), seed)
-
-
-def signed(number):
-    return number - 2**64 if number >= 2**63 else number
 
 
 def record_hash(lane, key, value):
@@ -56,24 +42,6 @@ def forge(directory, old, new):
             lanes[lane] &= MASK
         rest = about[struct.calcsize("<IIQQQ"):]
         about = struct.pack("<IIQQQ", version, encoding, about_slot, *lanes) + rest
-        put_about(state, of, self_id, incarnation, slot, about)
-
-
-def put_about(state, of, self_id, incarnation, slot, about):
-    proof = of + struct.pack("<IQQI", self_id, incarnation & MASK, slot, len(about)) + about
-    state.execute("UPDATE about SET about = ?, checksum = ?", (about, signed(checksum(0, proof))))
-    state.commit()
-
-
-def mark(directory):
-    """The saved state says that its member is quarantined, and trusts all others
-    (docs/internals/storage-format.md)."""
-    with contextlib.closing(sqlite3.connect(directory + "/state.db")) as state:
-        of, self_id, incarnation, slot, about = state.execute(
-            "SELECT cell, self, incarnation, slot, about FROM about").fetchone()
-        encoding_and_slot, rest = about[4:16], about[32:]
-        about = (struct.pack("<I", 4) + encoding_and_slot + bytes(16) + rest +
-                 struct.pack("<QI", slot + 1, MASK & 0xffffffff))
         put_about(state, of, self_id, incarnation, slot, about)
 
 

@@ -8,9 +8,8 @@ import resource
 import time
 import unittest
 
-import cell
-import wire
-from test_distant_members import forward
+from support import cell, wire
+from support.forwarding import forward
 
 LEASE_S = 20
 ROUND_TRIP_S = 0.05

@@ -9,8 +9,7 @@ import socket
 import tempfile
 import unittest
 
-import cell
-import unshared
+from support import cell, unshared
 
 
 def listens(port):

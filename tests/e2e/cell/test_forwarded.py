@@ -3,51 +3,12 @@
 balancer. These lose the other side of all connections at once, and say nothing: they still
 take what is sent, so that the kernel sees no fault, and they serve new connections."""
 
-import contextlib
-import socket
-import threading
 import time
 
-import cell
+from support import cell
+from support.forwarding import Forwarder
 
 TTL_S = 12
-
-
-class Forwarder:
-    def __init__(self, port, to):
-        self.to = to
-        self.pairs = []
-        self.listener = socket.create_server(("127.0.0.1", port))
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def _accept(self):
-        while True:
-            try:
-                near, _ = self.listener.accept()
-            except OSError:
-                return
-            try:
-                far = socket.create_connection(("127.0.0.1", self.to))
-            except OSError:
-                near.close()
-                continue
-            lost = threading.Event()
-            self.pairs.append(lost)
-            for source, sink in ((near, far), (far, near)):
-                source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                threading.Thread(target=self._pump, args=(source, sink, lost), daemon=True).start()
-
-    @staticmethod
-    def _pump(source, sink, lost):
-        with source, contextlib.suppress(OSError):
-            while data := source.recv(65536):
-                if not lost.is_set():
-                    sink.sendall(data)
-            if not lost.is_set():
-                sink.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.listener.close()
 
 
 class ForwardedCell(cell.Cell):

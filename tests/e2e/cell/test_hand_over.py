@@ -5,8 +5,7 @@ client is slow, and what is left of a lease is passed on."""
 import time
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 HAND_OVERS = 3
 SLOW_MS = 250

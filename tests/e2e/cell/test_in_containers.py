@@ -9,9 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-import cell
-import secure
-import unshared
+from support import cell, secure, unshared
 
 
 class InContainers(unittest.TestCase):

@@ -5,7 +5,7 @@ import os
 import sys
 import unittest
 
-import cell
+from support import cell
 
 sys.path.insert(0, os.path.join(cell.ROOT, "tests/bench/lib"))
 import crowded

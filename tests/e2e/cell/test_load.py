@@ -5,7 +5,7 @@ KeepAlives are not behind what others ask for."""
 import json
 import unittest
 
-import cell
+from support import cell
 
 LOAD_S = 6
 TTL_S = cell.sized(5, 2)  # the shortest lease needs a machine that runs nothing else

@@ -7,7 +7,7 @@ import re
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 JSON = ("--log-format", "json")
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-import cell
+from support import cell
 
 PIPE_BYTES = 4096
 

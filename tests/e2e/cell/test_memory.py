@@ -5,7 +5,7 @@ import json
 import os
 import unittest
 
-import cell
+from support import cell
 
 FILLER = os.path.join(cell.HELPERS, "filler")
 MIB = 1 << 20

@@ -6,8 +6,8 @@ import os
 import time
 import unittest
 
-import cell
-from narrow import NarrowCell
+from support import cell
+from support.narrow import NarrowCell
 
 LARGE = 250_000
 TOGETHER = 4  # of them in one transaction, and so in one slot

@@ -7,8 +7,7 @@ import re
 import socket
 import unittest
 
-import cell
-import secure
+from support import cell, secure
 
 
 class Notify(unittest.TestCase):

@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-import cell
+from support import cell
 
 OVERLOAD = os.path.join(cell.HELPERS, "overload")
 SESSIONS = cell.sized(32, 100)  # each with 1,024 calls under way

@@ -5,8 +5,7 @@ answers nothing of its old reign."""
 import json
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 STATUS_EXPIRED = 13
 STATUS_NOT_LEADER = 24

@@ -9,10 +9,8 @@ import sys
 import unittest
 from unittest import mock
 
-import cell
-import byzantine
-import narrow
-from test_metrics import ask, scrape
+from support import byzantine, cell, narrow
+from support.metrics import ask, scrape
 
 VALUE_BYTES = 250_000
 STATE_BYTES = cell.sized(4_000_000, 100_000_000)

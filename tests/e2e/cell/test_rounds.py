@@ -4,8 +4,7 @@ trust clocks: nothing that no majority has confirmed."""
 
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 LEASE = ("--lease-ms", "20000", "--firm-ms", "20000")
 

@@ -8,8 +8,7 @@ import socket
 import subprocess
 import unittest
 
-import cell
-import unshared
+from support import cell, unshared
 
 PORT_TAKEN, NO_ADDRESS = 10, 22
 PORT = 7400

@@ -6,7 +6,7 @@ import os
 import time
 import unittest
 
-import cell
+from support import cell
 
 # Such a session sends a KeepAlive every 20 s, so only a follower can tell it sooner.
 LONG_LEASE = ("--ttl", "60s")

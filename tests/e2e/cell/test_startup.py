@@ -9,8 +9,7 @@ import signal
 import socket
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 # coordd/daemon/exit_codes.h
 USAGE, PORT_TAKEN, NOT_INITIALISED, FOREIGN, CORRUPT, LOCKED, MISMATCH, EXISTS, HALTED = (

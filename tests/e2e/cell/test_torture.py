@@ -9,7 +9,7 @@ import signal
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 TORTURE = os.path.join(cell.ROOT, "tests/torture")
 SECONDS_MAX = 400

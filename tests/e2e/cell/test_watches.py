@@ -6,8 +6,7 @@ is told what is checked event by event, in watching.c."""
 import os
 import unittest
 
-import cell
-import wire
+from support import cell, wire
 
 WATCHING = os.path.join(cell.HELPERS, "watching")
 FOLDERS = 1000

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import cell
+from support import cell
 
 NAMES = ["a two words", "b$(touch ran)", "c`touch ran`", "d'q\"\\!x", "e:k=v", "f*[é];&", "g'"]
 

@@ -13,8 +13,7 @@ import subprocess
 import unittest
 import urllib.parse
 
-import cell
-import secure
+from support import cell, secure
 
 
 class Console:

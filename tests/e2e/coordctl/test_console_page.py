@@ -5,9 +5,8 @@ import json
 import time
 import unittest
 
-import cell
-import browser
-from browser import DOWN, ENTER, LEFT, RIGHT, TAB
+from support import browser, cell
+from support.browser import DOWN, ENTER, LEFT, RIGHT, TAB
 
 MARKUP = "<img src=x onerror=document.title='ran'>"
 VIEWS = {"overview": "Member 1", "tree": "Value", "locks": "Locks", "elections": "Elections",

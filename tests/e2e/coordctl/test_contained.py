@@ -6,8 +6,8 @@ import signal
 import subprocess
 import tempfile
 
-import cell
-from test_guardian import WithCell
+from support import cell
+from guarded import WithCell
 
 # A pidfile that is a minute older than its process, and then a current one.
 RELOAD = """

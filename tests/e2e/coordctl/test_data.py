@@ -10,9 +10,9 @@ import subprocess
 import tempfile
 import unittest
 
-import cell
+from support import cell
+from exports import exported, own
 
-own = cell.Cell(1)
 CTL = shlex.quote(cell.COORDCTL)
 
 
@@ -27,12 +27,6 @@ def lines(nodes: dict[str, bytes]) -> str:
 
 def put(nodes: dict[str, bytes]) -> None:
     own.ok("import", "--overwrite", input=lines(nodes))
-
-
-def exported(path: str) -> dict[str, bytes]:
-    return {n["path"]: n["content"].encode() if "content" in n
-            else base64.b64decode(n["content_base64"])
-            for n in map(json.loads, own.ok("export", path).splitlines())}
 
 
 class Case(unittest.TestCase):

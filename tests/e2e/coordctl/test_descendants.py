@@ -3,72 +3,14 @@
 
 The work ignores TERM and holds flock on a file, which the next holder tries to take."""
 
-import contextlib
 import os
 import signal
-import subprocess
 import time
 
-import cell
-from processes import children, pause
-from test_guarded_command import Terminal
-from test_guardian import WithCell
-from test_witness import LONG, Holders, witnesses
-
-WORK = """sh -c 'trap "" TERM HUP; exec 9>"$0"; flock 9; echo pid $$; exec sleep 100' "$0" """
-UNDER_TIMEOUT = f"timeout 100 {WORK}; :"
-SHORT = ("--ttl", "2s")
-
-
-class WithWork(Holders, WithCell):
-    def setUp(self):
-        self.path = "/" + self._testMethodName
-        self.file = self.cell.top + self.path
-
-    def adopt(self, line):
-        """The pid in the line. That process ends with the test."""
-        pid = int(line.split()[1])
-        handle = os.pidfd_open(pid)
-
-        def end():
-            with contextlib.suppress(ProcessLookupError):
-                signal.pidfd_send_signal(handle, signal.SIGKILL)
-            os.close(handle)
-        self.addCleanup(end)
-        return pid
-
-    def assert_next_is_alone(self):
-        self.cell.ok("lock", "--wait", "20s", self.path, "--", "flock", "-n", self.file, "true")
-
-
-class WithCommand(WithWork):
-    def begin(self, script=UNDER_TIMEOUT, options=LONG):
-        self.holder = self.enterContext(self.cell.begin(
-            "lock", *options, self.path, "--", "bash", "-c", script, self.file, stdin=subprocess.PIPE))
-        self.work = self.adopt(self.holder.line())
-        self.guardian, = children(self.holder.process.pid)
-
-    def begin_unseen(self, options):
-        """The work starts while the guardian is stopped."""
-        self.begin("echo pid $$; read; " + UNDER_TIMEOUT, options)
-        pause(self.guardian)
-        self.tell(self.holder, "")
-        self.work = self.adopt(self.holder.line(1))
-
-    def tied_count(self):
-        """Each tied group has two descriptors with O_CLOEXEC and O_ASYNC."""
-        return cell.run(["sh", "-c", f"cat /proc/{self.guardian}/fdinfo/*"]).stdout.count("flags:\t0202") / 2
-
-    def begin_seen(self, script, options=(*SHORT, "--no-witness")):
-        """Returns once the guardian has tied one more group."""
-        self.begin("echo pid $$; read; " + script, options)
-        self.tell(self.holder, "")
-        pid = self.adopt(self.holder.line(1))
-        cell.until(lambda: self.tied_count() == 2, 5, "the guardian has seen the group")
-        return pid
-
-    def await_adoption(self, pid, guardian):
-        cell.until(lambda: pid in children(guardian), 5, "the daemon has lost its parent")
+from support import cell
+from support.processes import children, pause
+from guarded import Terminal
+from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand, WithWork, witnesses
 
 
 class Commands(WithCommand):

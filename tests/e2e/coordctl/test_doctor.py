@@ -13,9 +13,7 @@ import socket
 import unittest
 from unittest import mock
 
-import cell
-import secure
-import small_disk
+from support import cell, secure, small_disk
 
 # The test's own machine may really have these.
 OF_THIS_MACHINE = {"disk-space", "disk-latency"}

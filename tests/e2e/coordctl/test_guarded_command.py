@@ -2,18 +2,13 @@
 """How a command under a lock ends by itself, and what it finds on a terminal: codes,
 what it leaves behind, the foreground."""
 
-import ctypes
 import os
-import pty
-import re
-import select
 import signal
-import subprocess
 import sys
-import time
 
-import cell
-from test_guardian import WORKER, WithCell, children, now_ns
+from support import cell
+from support.processes import children
+from guarded import WORKER, Terminal, WithCell, now_ns
 
 
 class Ending(WithCell):
@@ -96,48 +91,6 @@ class Ending(WithCell):
         """The guardian has a fortieth of the lease to reap the command before its own timer
         kills it. The dead command then passes to coordctl, which cannot reap while stopped."""
         self.assertEqual(self.state_under_the_next_leader(stop_guardian=True), "Z")
-
-
-class Terminal:
-    """coordctl as a shell would start it: a session and a terminal of its own."""
-
-    def __init__(self, test, *arguments):
-        self.master, slave = pty.openpty()
-        libc = ctypes.CDLL(None)
-
-        def prepare():
-            os.setsid()
-            libc.ioctl(0, 0x540E, 0)  # TIOCSCTTY
-            libc.prctl(1, signal.SIGKILL)
-
-        # The shell stands for an interactive one: it looks at the terminal afterwards.
-        after = '"$@"; code=$?; echo "after $code"; read -r line; echo "read $line"'
-        self.process = subprocess.Popen(
-            ["bash", "-mc", after, "bash", cell.COORDCTL, *arguments], stdin=slave, stdout=slave,
-            stderr=slave, preexec_fn=prepare, env=test.cell.environment())
-        os.close(slave)
-        self.said = ""
-        test.addCleanup(self.close)
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        os.close(self.master)
-
-    def type(self, text):
-        os.write(self.master, text.encode())
-
-    def expect(self, pattern, seconds=15):
-        end = time.monotonic() + cell.deadline(seconds)
-        while not re.search(pattern, self.said):
-            if time.monotonic() > end:
-                raise AssertionError(f"no {pattern!r} in {self.said!r}")
-            if select.select([self.master], [], [], 0.1)[0]:
-                try:
-                    self.said += os.read(self.master, 4096).decode()
-                except OSError:  # all that had it open are gone
-                    end = 0
-        return re.search(pattern, self.said)
 
 
 class OnATerminal(WithCell):

@@ -11,8 +11,9 @@ import subprocess
 import sys
 import unittest
 
-import cell
-from test_guardian import LONG, WORKER, WithCell, children
+from support import cell
+from support.processes import children
+from guarded import LONG, WORKER, WithCell
 
 # Leaves its group, as daemons do, after it has started a helper there; and reaps nobody.
 DAEMON = """

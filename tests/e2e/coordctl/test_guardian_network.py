@@ -9,8 +9,8 @@ import shutil
 import time
 import unittest
 
-import cell
-from test_guardian import TTL_S, Command, now_ns
+from support import cell
+from guarded import TTL_S, Command, now_ns
 
 CLONE_NEWNET = 0x40000000
 NEAR, FAR = "10.99.0.1", "10.99.0.2"

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import unittest
 
-import cell
+from support import cell
 
 
 class Inherited(unittest.TestCase):

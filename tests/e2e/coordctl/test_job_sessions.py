@@ -9,11 +9,10 @@ import subprocess
 import unittest
 from unittest import mock
 
-import cell
-from processes import children, pause
-from test_descendants import SHORT, UNDER_TIMEOUT, WORK, WithCommand
-from test_guarded_command import Terminal
-from test_witness import LONG
+from support import cell
+from support.processes import children, pause
+from guarded import Terminal
+from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand
 
 ATTACHED = f"setsid --fork --wait {WORK}; :"
 

@@ -7,8 +7,7 @@ import time
 import unittest
 from typing import Any
 
-import cell
-import release
+from support import cell, release
 
 
 class WithCell(unittest.TestCase):

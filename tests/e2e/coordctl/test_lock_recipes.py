@@ -8,10 +8,7 @@ import select
 import signal
 import unittest
 
-import cell
-import byzantine
-import manual
-import release
+from support import byzantine, cell, manual, release
 
 SHOW_AND_STAY = "--", "sh", "-c", 'echo "$COORD_LOCK_SEQUENCERS"; echo $$; exec sleep 600'
 

@@ -5,8 +5,8 @@ import os
 import select
 import termios
 
-import cell
-from test_interactive import CTRL_C, CTRL_D, PROMPT, Base, Terminal
+from support import cell
+from interactive import CTRL_C, CTRL_D, PROMPT, Base, Terminal
 
 LONG = "".join(f"{n:05}" for n in range(1200))
 

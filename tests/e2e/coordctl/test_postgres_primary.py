@@ -14,9 +14,7 @@ import unittest
 
 import psycopg2
 
-import cell
-import narrow
-import postgres
+from support import cell, narrow, postgres
 
 LONG_STATEMENT = "DO $$ BEGIN WHILE pg_stat_file(%s, true) IS NULL LOOP END LOOP; INSERT INTO t VALUES (0); END $$"
 

@@ -3,7 +3,7 @@
 
 import unittest
 
-import cell
+from support import cell
 
 
 class Reads(unittest.TestCase):

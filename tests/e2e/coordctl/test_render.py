@@ -12,8 +12,7 @@ import time
 import unittest
 from pathlib import Path
 
-import cell
-import small_disk
+from support import cell, small_disk
 
 CHANGER = os.path.join(cell.HELPERS, "changer")
 WAIT_S = 60

@@ -9,8 +9,7 @@ import struct
 import tempfile
 import unittest
 
-import cell
-import small_disk
+from support import cell, small_disk
 
 own = cell.Cell(1, options=cell.STEADY)
 NO_MOUNTS = small_disk.be_apart()

@@ -8,8 +8,8 @@ import os
 import signal
 import sys
 
-import cell
-from test_guardian import Command, WithCell, now_ns
+from support import cell
+from guarded import Command, WithCell, now_ns
 
 # A lease of which a third may be used up, and enough for all that is done meanwhile is left.
 LONG_S = 10

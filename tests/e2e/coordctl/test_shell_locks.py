@@ -10,7 +10,7 @@ import socket
 import time
 import unittest
 
-import cell
+from support import cell
 
 
 def generation_of(sequencer):

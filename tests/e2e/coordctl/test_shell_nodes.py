@@ -10,7 +10,7 @@ import signal
 import time
 import unittest
 
-import cell
+from support import cell
 
 
 class ShellNodes(unittest.TestCase):

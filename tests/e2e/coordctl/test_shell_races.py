@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-import cell
+from support import cell
 
 
 class ShellRaces(unittest.TestCase):

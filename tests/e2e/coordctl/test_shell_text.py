@@ -6,7 +6,7 @@ import pty
 import sys
 import unittest
 
-import cell
+from support import cell
 
 VALUE = "a\ndeleted  /x\r\x1b[2J\u009b\u2028 é\\"
 ESCAPED = r"a\ndeleted  /x\r\x1b[2J\xc2\x9b\xe2\x80\xa8 é" + "\\"

@@ -7,7 +7,7 @@ import os
 import re
 import unittest
 
-import cell
+from support import cell
 
 
 class ShellTransactions(unittest.TestCase):

@@ -7,7 +7,7 @@ import os
 import signal
 import unittest
 
-import cell
+from support import cell
 
 
 class ShellWatch(unittest.TestCase):

@@ -7,7 +7,7 @@ import signal
 import sys
 import unittest
 
-import cell
+from support import cell
 
 # Prints the number of each signal that it receives.
 REPORTER = """

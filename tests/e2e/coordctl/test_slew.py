@@ -9,8 +9,8 @@ import unittest
 import urllib.request
 from unittest import mock
 
-import cell
-from test_guardian import Command, now_ns
+from support import cell
+from guarded import Command, now_ns
 
 
 def slewed(rate, raw=1):

@@ -15,7 +15,7 @@ import subprocess
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 own = cell.Cell(1, options=cell.STEADY)
 WAIT_S = 60

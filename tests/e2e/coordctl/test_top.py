@@ -14,8 +14,7 @@ import termios
 import unicodedata
 import unittest
 
-import cell
-import secure
+from support import cell, secure
 
 CHANGER = os.path.join(cell.HELPERS, "changer")
 ONCE = "top", "-n", "1", "--interval", "200ms"

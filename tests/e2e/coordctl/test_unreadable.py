@@ -7,7 +7,7 @@ import pathlib
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 own = cell.Cell(1, options=cell.STEADY)
 WAIT_S = 60

@@ -5,51 +5,13 @@ Leases are far longer than the tests wait, so only a witness can end a session i
 
 import os
 import signal
-import subprocess
 import tempfile
 import time
 import unittest
 
-import cell
-import release
-import secure
-from test_guardian import Command, WithCell, now_ns
-
-WITNESSED = os.path.join(cell.HELPERS, "witnessed")
-LONG = ("--ttl", "60s")
-STAYS_S = 0.5
-
-
-def witnesses(pid):
-    return cell.processes.children(pid, witnesses=True)
-
-
-class Holders:
-    """For a test case with a cell."""
-
-    def hold(self, path, *options, command="lock"):
-        running = self.enterContext(self.cell.begin(command, *LONG, *options, path))
-        running.line()
-        return running
-
-    def program(self, *arguments, **environment):
-        return self.enterContext(cell.Running([WITNESSED, *arguments], stdin=subprocess.PIPE,
-                                              env={**self.cell.environment(), **environment}))
-
-    def tell(self, program, line):
-        os.write(program.process.stdin.fileno(), line.encode() + b"\n")
-
-    def assert_passes_on(self, path):
-        self.cell.ok("lock", "--wait", "20s", path, "--", "true")
-
-    def assert_stays_held(self, path):
-        self.assertEqual(self.cell.ctl("lock", "--wait", f"{STAYS_S * 1000:.0f}ms", path, "--",
-                                       "true").returncode, 75)
-
-    def kill_and_await_its_witness(self, running):
-        witness, = witnesses(running.process.pid)
-        running.signal(signal.SIGKILL)
-        cell.until(lambda: not cell.is_alive(witness), 20, "the witness has ended")
+from support import cell, release, secure
+from guarded import Command, WithCell, now_ns
+from lock_holders import LONG, Holders, witnesses
 
 
 class Coordctl(Holders, WithCell):

@@ -15,13 +15,9 @@ import time
 import unittest
 from unittest import mock
 
-import cell
-import manual
-import release
-import small_disk
-import test_divergence
-import test_forwarded
-import wire
+from support import cell, manual, release, small_disk, wire
+from support.forwarding import Forwarder
+from support.saved_state import mark
 
 CORRUPT, LOCKED, UNREACHABLE = 13, 14, 69
 INVALID, THROTTLED, UNAVAILABLE = 1, 16, 22
@@ -185,7 +181,7 @@ class Download(Case):
         self.back_up("--stale")
         self.assertIn("/ready", nodes(self.file))
         source.stop()
-        test_divergence.mark(source.directory)
+        mark(source.directory)
         self.verify(source.directory, CORRUPT, "quarantined")
         source.start()
         source.wait_started()
@@ -368,7 +364,7 @@ class CutOff(Case):
         self.begin(3)
         self.server.kill()
         port = cell.free_ports(1)
-        gate = test_forwarded.Forwarder(self.server.port, port)
+        gate = Forwarder(self.server.port, port)
         self.addCleanup(gate.close)
         for server in self.cell.servers[1:]:
             server.kill()

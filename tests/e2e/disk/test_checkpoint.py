@@ -9,7 +9,7 @@ import os
 import re
 import unittest
 
-import cell
+from support import cell
 
 OPTIONS = ("--checkpoint-slots", "40", "--log-keep-slots", "20")
 

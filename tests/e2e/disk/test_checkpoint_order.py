@@ -8,7 +8,7 @@ import random
 import re
 import unittest
 
-import cell
+from support import cell
 
 
 class Order(unittest.TestCase):

@@ -7,7 +7,7 @@ import glob
 import os
 import unittest
 
-import cell
+from support import cell
 
 SHIM = os.path.join(cell.HELPERS, "failing-disk.so")
 OPTIONS = ("--reserve-mib", "4", "--checkpoint-slots", "40", "--log-keep-slots", "1")

@@ -6,7 +6,7 @@ that was acknowledged may be missing when the member is back."""
 import os
 import unittest
 
-import cell
+from support import cell
 
 SHIM = os.path.join(cell.HELPERS, "failing-sync.so")
 WRITER = os.path.join(cell.HELPERS, "writer")

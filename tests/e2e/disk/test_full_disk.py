@@ -7,8 +7,7 @@ and with space all goes on without a restart. Needs root, and is skipped without
 import os
 import unittest
 
-import cell
-import small_disk
+from support import cell, small_disk
 
 SIZE_MIB = 64
 MEMBERS = cell.sized(3, 5)

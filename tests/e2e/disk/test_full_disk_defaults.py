@@ -6,8 +6,7 @@ skipped without."""
 import os
 import unittest
 
-import cell
-import small_disk
+from support import cell, small_disk
 
 FILLER = os.path.join(cell.HELPERS, "filler")
 FOLDER = 1000  # filler's

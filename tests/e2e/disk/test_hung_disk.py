@@ -6,7 +6,7 @@ import pathlib
 import unittest
 from unittest import mock
 
-import cell
+from support import cell
 
 DISK_HUNG = 24
 

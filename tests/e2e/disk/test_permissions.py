@@ -5,7 +5,7 @@ import os
 import pathlib
 import unittest
 
-import cell
+from support import cell
 
 DENIED = 23
 OTHER_UID = 65534

@@ -6,7 +6,7 @@ that a server that does not sync would fail here is shown, too."""
 import os
 import unittest
 
-import cell
+from support import cell
 
 
 class PowerCut(unittest.TestCase):

@@ -9,7 +9,7 @@ import re
 import sqlite3
 import unittest
 
-import cell
+from support import cell
 
 SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 TAKEN_OVER = "took the state of another member"

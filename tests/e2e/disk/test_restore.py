@@ -13,11 +13,7 @@ import subprocess
 import time
 import unittest
 
-import cell
-import manual
-import release
-import secure
-import small_disk
+from support import cell, manual, release, secure, small_disk
 
 NO_SMALL_DISK = small_disk.be_apart()
 

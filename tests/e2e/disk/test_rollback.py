@@ -5,8 +5,8 @@ import os
 import shutil
 import unittest
 
-import cell
-from cell import until
+from support import cell
+from support.cell import until
 
 CORRUPT = 13
 HALTED = 19

@@ -6,7 +6,7 @@ the first one loses nothing."""
 import os
 import unittest
 
-import cell
+from support import cell
 
 LOCKED = 14  # COORDD_EXIT_LOCKED
 TIMES = 20

@@ -7,8 +7,8 @@ import glob
 import sqlite3
 import unittest
 
-import cell
-from narrow import NarrowCell
+from support import cell
+from support.narrow import NarrowCell
 
 SETTINGS = (*cell.STEADY, "--checkpoint-slots", "60", "--log-keep-slots", "30")
 FETCHED = "its state is fetched"

@@ -5,9 +5,7 @@ import contextlib
 import os
 import shutil
 
-import cell
-import byzantine
-import manual
+from support import byzantine, cell, manual
 
 
 class Page(manual.Page):

@@ -1,9 +1,7 @@
 #!/usr/bin/env python3
 """Plays the commands of the pages on several cells and on memory cells."""
 
-import cell
-import hosts
-import manual
+from support import cell, hosts, manual
 
 
 class Cells(manual.Page):

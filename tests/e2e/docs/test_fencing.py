@@ -6,10 +6,8 @@ import signal
 import subprocess
 import sys
 
-import cell
-import package
-import postgres
-from test_readme import build_example
+from support import cell, package, postgres
+from support.examples import build_example
 
 
 class Fencing(package.WithCell):

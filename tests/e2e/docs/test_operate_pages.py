@@ -3,9 +3,7 @@
 
 import contextlib
 
-import cell
-import hosts
-import manual
+from support import cell, hosts, manual
 
 
 class Setup(manual.Page):

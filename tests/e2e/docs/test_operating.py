@@ -1,9 +1,7 @@
 #!/usr/bin/env python3
 """Causes each symptom of docs/operating.md and runs its commands; likewise members.md and init.md."""
 
-import cell
-import hosts
-import manual
+from support import cell, hosts, manual
 
 HELD = ("--level-after", "never")
 

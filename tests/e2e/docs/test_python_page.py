@@ -10,9 +10,7 @@ import tarfile
 import unittest
 import urllib.request
 
-import cell
-import manual
-import package
+from support import cell, manual, package
 
 PAGE = "use/python.md"
 PROGRAMS = [block for block in manual.blocks(PAGE) if block.language == "python"]

@@ -8,7 +8,7 @@ import signal
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 QUICKSTART = os.path.join(cell.ROOT, "tools/quickstart")
 

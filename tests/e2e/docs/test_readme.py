@@ -2,7 +2,6 @@
 """Plays README.md and the tutorial, and runs the small programs of docs/examples."""
 
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -10,26 +9,8 @@ import tempfile
 import threading
 import unittest
 
-import cell
-import manual
-
-
-def read(path):
-    return pathlib.Path(cell.ROOT, path).read_text(encoding="utf-8")
-
-
-def build_example(name, directory, *flags):
-    return build_program(os.path.join(cell.ROOT, f"docs/examples/{name}.c"), os.path.join(directory, name), *flags)
-
-
-def build_program(source, path, *flags):
-    """Compiles as a user would."""
-    libraries = os.path.join(os.path.dirname(cell.BIN), "lib")
-    done = cell.run(["cc", "-Wall", "-Wextra", "-Werror", source, "-o", path,
-                     "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + libraries,
-                     "-Wl,-rpath," + libraries, "-lcoord", *flags], 60)
-    assert done.returncode == 0, done.stderr
-    return path
+from support import cell, manual
+from support.examples import build_example, read
 
 
 class FirstCell(manual.Page):

@@ -8,9 +8,8 @@ import re
 import tempfile
 import unittest
 
-import cell
-import manual
-import test_readme
+from support import cell, manual
+from support.examples import build_program
 
 ROOT = pathlib.Path(cell.ROOT)
 BUILD = pathlib.Path(cell.BIN).parent
@@ -56,7 +55,7 @@ class ManPages(unittest.TestCase):
         self.assertRegex(self.shown("coord_campaign"), r"EXAMPLE .*coord_campaign\(session, ")
         self.assertGreaterEqual(sum(".SH EXAMPLE" in page.read_text() for page in self.man.glob("man3/*")), 20)
         with cell.Cell(1) as own:
-            program = test_readme.build_program(str(ROOT / "tools/man/examples.c"), own.top + "/examples")
+            program = build_program(str(ROOT / "tools/man/examples.c"), own.top + "/examples")
             done = cell.run([program], env=own.environment())
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, "^working under .*\nthe permit is held\nthe leader is a:80\nblue\ncolour\n")

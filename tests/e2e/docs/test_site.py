@@ -9,8 +9,7 @@ import pathlib
 import threading
 import unittest
 
-import cell
-import browser
+from support import browser, cell
 
 SITE = pathlib.Path(cell.ROOT, "build/site")
 CUT_OFF = """[...document.querySelectorAll('table')].filter(table => table.scrollWidth > table.parentElement.clientWidth + 2 ||

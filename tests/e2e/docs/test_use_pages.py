@@ -7,10 +7,9 @@ import shlex
 import shutil
 import subprocess
 
-import cell
-import manual
-from test_import_foreign import consul, etcd
-from test_readme import build_program
+from support import cell, manual
+from support.examples import build_program
+from support.foreign_exports import consul, etcd
 
 
 class Page(manual.Page):

@@ -10,18 +10,8 @@ import time
 import unittest
 from urllib.parse import quote
 
-import cell
-import byzantine
-import gateways
-import machines
-import secure
-
-
-class Case(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cell = cls.enterClassContext(cell.Cell(1))
-        cls.g = cls.enterClassContext(gateways.Gateway(cls.cell))
+from support import byzantine, cell, gateways, machines, secure
+from support.gateways import Case
 
 
 class Locks(Case):

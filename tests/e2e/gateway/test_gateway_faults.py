@@ -14,11 +14,8 @@ import time
 import unittest
 from urllib.parse import quote
 
-import cell
-import gateways
-import processes
-import release
-import test_gateway
+from support import cell, gateways, processes, release
+from support.gateways import Case
 
 # A gateway that asked for a witness would find one.
 os.environ["COORD_WITNESS_PROGRAM"] = cell.BIN + "/coord-witness"
@@ -31,7 +28,7 @@ http {
 }"""
 
 
-class Promises(test_gateway.Case):
+class Promises(Case):
     """A holder has a gateway of its own, and a rival waits at another."""
 
     def contest(self, ttl_ms=4000, **fields):
@@ -135,7 +132,7 @@ class Promises(test_gateway.Case):
         self.assertNotIn(self.held["id"], self.own.running.complained())
 
 
-class Ambiguities(test_gateway.Case):
+class Ambiguities(Case):
     def test_the_manuals_curl_lines_fail_if_the_lock_is_held(self):
         page = pathlib.Path(cell.ROOT, "docs/use/other-languages.md").read_text()
         for route, name in ("locks", "claim"), ("kept", "kept"):

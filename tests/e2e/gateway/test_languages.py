@@ -15,11 +15,7 @@ import threading
 import time
 import unittest
 
-import cell
-import browser
-import cuts
-import gateways
-import manual
+from support import browser, cell, cuts, gateways, manual
 
 EXAMPLES = pathlib.Path(cell.ROOT, "docs/examples/http")
 GSON = "/usr/share/java/gson.jar"

@@ -15,10 +15,8 @@ import threading
 import time
 import unittest
 
-import cell
-import release
-import wire
-from secure import REQUIRE, Certs
+from support import cell, release, wire
+from support.secure import REQUIRE, Certs
 
 ISOLATED = ["unshare", "-rnm", "sh", "-c",
             'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]

@@ -6,7 +6,7 @@ import re
 import signal
 import unittest
 
-import cell
+from support import cell
 
 LIB = os.path.join(os.path.dirname(cell.BIN), "lib")
 PACKAGES = {"poll": None, "libuv": "libuv", "glib": "glib-2.0"}

@@ -7,11 +7,9 @@ import socket
 import tempfile
 import unittest
 
-import cell
-import release
-import secure
-from test_guardian import children
-from test_readme import build_example, read
+from support import cell, release, secure
+from support.examples import build_example, read
+from support.processes import children
 
 
 class Examples(unittest.TestCase):

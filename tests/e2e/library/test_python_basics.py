@@ -8,9 +8,7 @@ import pathlib
 import queue
 import sys
 
-import cell
-import package
-
+from support import cell, package
 import coord
 
 WAIT_S = cell.deadline(10)

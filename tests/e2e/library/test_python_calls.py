@@ -12,12 +12,7 @@ import time
 import unittest
 from unittest import mock
 
-import cell
-import machines
-import package
-import relays
-import secure
-
+from support import cell, machines, package, relays, secure
 import coord
 
 WAIT_S = cell.deadline(10)

@@ -11,11 +11,7 @@ import subprocess
 import sys
 import unittest
 
-import cell
-import machines
-import package
-import secure
-
+from support import cell, machines, package, secure
 import coord
 
 HOLDER = """

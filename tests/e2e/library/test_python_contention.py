@@ -8,8 +8,7 @@ import subprocess
 import sys
 import unittest
 
-import cell
-import package
+from support import cell, package
 
 PROCESSES, THREADS, TASKS = cell.sized((3, 6, 40), (50, 50, 1000))
 KILLS, GRANTS_BETWEEN = cell.sized((2, 50), (5, 600))

@@ -5,8 +5,7 @@ import asyncio
 import contextlib
 import unittest
 
-import cell
-import package
+from support import cell, package
 import coord
 import coord.aio
 

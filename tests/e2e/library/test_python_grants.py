@@ -12,9 +12,7 @@ import sys
 import threading
 import time
 
-import cell
-import package
-
+from support import cell, package
 import coord
 
 WAIT_S = cell.deadline(10)

@@ -10,8 +10,7 @@ import signal
 import sys
 import urllib.request
 
-import cell
-import package
+from support import cell, package
 
 APP = """
 import coord

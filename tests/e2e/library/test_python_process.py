@@ -6,8 +6,7 @@ import signal
 import sys
 import textwrap
 
-import cell
-import package
+from support import cell, package
 
 
 class Signals(package.WithCell):

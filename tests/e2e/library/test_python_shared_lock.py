@@ -13,9 +13,7 @@ import threading
 import time
 import traceback
 
-import cell
-import package
-
+from support import cell, package
 import coord
 
 SEEDS, FAULTS = cell.sized((1, 12), (5, 60))

@@ -4,7 +4,7 @@
 import os
 import unittest
 
-import cell
+from support import cell
 
 
 def coordd(*words):

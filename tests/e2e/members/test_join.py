@@ -10,8 +10,7 @@ import subprocess
 import sys
 import unittest
 
-import cell
-import small_disk
+from support import cell, small_disk
 
 NO_SMALL_DISK = small_disk.be_apart()
 

@@ -4,8 +4,7 @@
 import shutil
 import unittest
 
-import cell
-import release
+from support import cell, release
 
 LOCKED, MISMATCH = 14, 15
 

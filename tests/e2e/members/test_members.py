@@ -10,9 +10,8 @@ import tempfile
 import unittest
 import unittest.mock
 
-import cell
-import renewal
-from cell import REMOVED
+from support import cell, renewal
+from support.cell import REMOVED
 
 
 def ids(servers):

@@ -4,7 +4,7 @@
 import pathlib
 import unittest
 
-import cell
+from support import cell
 
 
 class Status(unittest.TestCase):

@@ -5,9 +5,8 @@ import os
 import socket
 import unittest
 
-import cell
-import release
-from memory_cell import DiskCell, grant, says, token
+from support import cell, release
+from support.memory_cell import DiskCell, grant, says, token
 
 OLD = release.V0_3
 

@@ -8,10 +8,8 @@ import pathlib
 import unittest
 import urllib.request
 
-import cell
-import manual
-import release
-from memory_cell import DiskCell, says, token
+from support import cell, manual, release
+from support.memory_cell import DiskCell, says, token
 
 RECOVER = ("recover", "--force")
 

@@ -6,8 +6,8 @@ import shutil
 import time
 import unittest
 
-import cell
-from memory_cell import MemoryCell, says, token
+from support import cell
+from support.memory_cell import MemoryCell, says, token
 
 WRONG_CLOCK = os.path.join(cell.HELPERS, "failing-clock.so")
 

@@ -4,9 +4,8 @@
 import os
 import unittest
 
-import cell
-import small_disk
-from memory_cell import MemoryCell
+from support import cell, small_disk
+from support.memory_cell import MemoryCell
 
 VALUE = "x" * 250_000
 

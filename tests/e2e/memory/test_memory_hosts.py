@@ -9,8 +9,8 @@ import signal
 import tempfile
 import unittest
 
-import cell
-from memory_cell import MemoryCell
+from support import cell
+from support.memory_cell import MemoryCell
 
 
 class Dev(unittest.TestCase):

@@ -5,8 +5,8 @@ import os
 import pathlib
 import unittest
 
-import cell
-from memory_cell import MemoryCell
+from support import cell
+from support.memory_cell import MemoryCell
 
 
 def contents(directory):

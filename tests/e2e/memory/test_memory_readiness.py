@@ -5,8 +5,8 @@ import contextlib
 import http.client
 import unittest
 
-import cell
-from memory_cell import MemoryCell
+from support import cell
+from support.memory_cell import MemoryCell
 
 
 def readiness(port):

@@ -5,8 +5,8 @@ import glob
 import os
 import unittest
 
-import cell
-from memory_cell import MemoryCell, grant, says, token
+from support import cell
+from support.memory_cell import MemoryCell, grant, says, token
 
 
 class Minorities(unittest.TestCase):

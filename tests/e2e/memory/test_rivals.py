@@ -8,8 +8,8 @@ import pathlib
 import time
 import unittest
 
-import cell
-from memory_cell import DiskCell, says, token
+from support import cell
+from support.memory_cell import DiskCell, says, token
 
 
 class Rivals(unittest.TestCase):

@@ -8,13 +8,7 @@ import shutil
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
-import cell
-import jute
-import machines
-import memory_cell
-import realm
-import relays
-import release
+from support import cell, jute, machines, memory_cell, realm, relays, release
 
 ANNS = [(jute.ALL, "sasl", "ann")]
 

@@ -21,13 +21,8 @@ import tempfile
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-import cell
-import byzantine
+from support import byzantine, cell, memory_cell, relays, release, secure
 import kinds
-import memory_cell
-import relays
-import release
-import secure
 
 OPTIONS = ("--lease-ms", "5000", "--wal-mib", "1", "--reserve-mib", "0", "--checkpoint-slots", "30",
            "--log-keep-slots", "10")

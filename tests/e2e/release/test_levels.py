@@ -4,9 +4,7 @@
 import pathlib
 import unittest
 
-import cell
-import relays
-import release
+from support import cell, relays, release
 
 AT_ONCE = ("--level-after", "1ms")
 

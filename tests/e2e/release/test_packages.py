@@ -11,10 +11,8 @@ import shutil
 import tempfile
 import unittest
 
-import cell
-import containers
-import manual
-from containers import Container, must
+from support import cell, containers, manual
+from support.containers import Container, must
 
 PACKAGES = ["coord-zookeeper", "coordctl", "coordd", "libcoord-dev", "libcoord0", "python3-coord"]
 DATA = "find /var/lib/coord /var/backups/coord -type f -printf '%u %m ' -exec sha256sum {} ';' | sort"

@@ -5,18 +5,14 @@ and a cell is upgraded member by member, while clients of both work on it."""
 import contextlib
 import json
 import os
-import pathlib
 import shutil
-import tarfile
-import tempfile
 import time
 import unittest
 from unittest import mock
 
-import cell
-import release
-import secure
-import test_divergence
+from support import cell, release, secure
+from support.release import unpack
+from support.saved_state import mark
 
 HOUR_MS = 3600 * 1000
 CHANGES_BY_ITSELF = {"revision", "lease_left_ms"}
@@ -51,14 +47,6 @@ class AsBefore(unittest.TestCase):
         for server in own.servers:
             said = [line for line in server.said().splitlines() if "quarantine" in line]
             self.assertEqual(said, [], f"member {server.id}")
-
-
-def unpack(test, old):
-    """A fresh copy of what that release stored (release/make.py)."""
-    top = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="coord-e2e-")))
-    with tarfile.open(old.stored) as archive:
-        archive.extractall(top)
-    return top
 
 
 class Stored:
@@ -329,7 +317,7 @@ class UpgradeFrom01(Upgrade, AsBefore):
         for program, said in ((cell.COORDD, "quarantined until"),
                               (self.OLD.coordd, "the data is damaged")):
             self.assertEqual(server.stop(), 0)
-            test_divergence.mark(server.directory)
+            mark(server.directory)
             before = len(server.said())
             server.start(*OPTIONS, program=program)
             cell.until(lambda b=before: "took the state of another" in server.said()[b:], 30,

@@ -13,9 +13,7 @@ import unittest
 import yaml
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
-import cell
-import package
-import release
+from support import cell, package, release
 
 # Prints a line for each public name, base class, constant and parameter.
 DESCRIBE = """

@@ -13,23 +13,17 @@ import time
 import unittest
 from unittest import mock
 
-import cell
-import byzantine
-import jute
+from support import byzantine, cell, jute, memory_cell, package, relays, release
+from support.byzantine import Restored
+from support.release import unpack
 import kinds
-import memory_cell
-import package
-import relays
-import release
-import test_byzantine_backups
-import test_release
 
 
 class Stored(unittest.TestCase):
     OLD = release.V0_3
 
     def unpack(self, kind):
-        self.folder = test_release.unpack(self, self.OLD) / kind
+        self.folder = unpack(self, self.OLD) / kind
         return json.loads((self.folder / "told.json").read_bytes())
 
     @staticmethod
@@ -80,7 +74,7 @@ class Stored(unittest.TestCase):
 
     def test_the_backup_of_a_byzantine_cell(self):
         before = self.unpack("byzantine")
-        with test_byzantine_backups.Restored(str(self.folder / "cell.backup"), int(time.time()),
+        with Restored(str(self.folder / "cell.backup"), int(time.time()),
                                              "--no-wait") as own:
             self.assert_goes_on(own, before)
 

@@ -10,9 +10,8 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import cell
-import release
-import test_metrics
+from support import cell, release
+from support.metrics import ask
 
 NEW_LIB = os.path.join(os.path.dirname(cell.BIN), "lib")
 NEW_INCLUDE = os.path.join(cell.ROOT, "libcoord/include")
@@ -303,7 +302,7 @@ class InterfacesOf03(Interfaces, unittest.TestCase):
         def metrics(program):
             port = cell.free_ports(1)
             with cell.Cell(1, program=program, options=("--metrics-listen", f"127.0.0.1:{port}")):
-                return set(re.findall(r"(?m)^# TYPE (.*)", test_metrics.ask(port, "/metrics").text))
+                return set(re.findall(r"(?m)^# TYPE (.*)", ask(port, "/metrics").text))
         before = metrics(self.OLD.coordd)
         self.assertGreater(len(before), 20)
         self.assertEqual(before - metrics(cell.COORDD), set())

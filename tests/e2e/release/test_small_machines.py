@@ -7,8 +7,7 @@ import pathlib
 import tempfile
 import unittest
 
-import cell
-import release
+from support import cell, release
 
 MIB = 1 << 20
 LIMIT, OLD_LIMIT = (128 - 100) * MIB // 3, 128 * MIB // 3

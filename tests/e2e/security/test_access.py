@@ -6,8 +6,7 @@ import signal
 import tempfile
 import unittest
 
-import cell
-import secure
+from support import cell, secure
 
 WAIT_S = 30
 

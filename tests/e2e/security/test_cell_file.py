@@ -5,8 +5,7 @@ import contextlib
 import pathlib
 import unittest
 
-import cell
-import secure
+from support import cell, secure
 
 
 class CellFile(unittest.TestCase):

@@ -13,8 +13,8 @@ import tempfile
 import threading
 import unittest
 
-import cell
-from secure import Certs, openssl
+from support import cell
+from support.secure import Certs, openssl
 
 
 class Commands(unittest.TestCase):

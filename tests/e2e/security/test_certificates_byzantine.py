@@ -7,8 +7,8 @@ import shutil
 import tempfile
 import unittest
 
-import cell
-from secure import Certs, openssl
+from support import cell
+from support.secure import Certs, openssl
 
 
 def names(folder: pathlib.Path) -> list[str]:

@@ -10,11 +10,7 @@ import unittest
 
 import grpc
 
-import cell
-import byzantine
-import outside
-import secure
-import wire
+from support import byzantine, cell, outside, secure, wire
 
 SECOND_HOP = "/coord.v1.Forwarded/Execute"
 

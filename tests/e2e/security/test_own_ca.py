@@ -9,8 +9,8 @@ import tempfile
 import unittest
 import unittest.mock
 
-import cell
-from secure import REQUIRE, Authority, Secured
+from support import cell
+from support.secure import REQUIRE, Authority, Secured
 
 
 class OwnCa(unittest.TestCase):

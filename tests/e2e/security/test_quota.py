@@ -10,7 +10,7 @@ import unittest
 
 import grpc
 
-import cell
+from support import cell
 
 # Packed ExecuteRequests, and the starts of packed Answers.
 GET_ROOT = b"\x0a\x05\x0a\x03\x0a\x01/"

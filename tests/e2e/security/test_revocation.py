@@ -10,8 +10,8 @@ import shutil
 import time
 import unittest
 
-import cell
-from secure import REQUIRE, Authority, Certs, Secured
+from support import cell
+from support.secure import REQUIRE, Authority, Certs, Secured
 
 
 def complaint(server: cell.Server, folder: object) -> str:

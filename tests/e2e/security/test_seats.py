@@ -5,8 +5,7 @@ import os
 import shutil
 import unittest
 
-import cell
-import secure
+from support import cell, secure
 
 
 class Seats(unittest.TestCase):

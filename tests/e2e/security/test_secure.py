@@ -7,10 +7,8 @@ import pathlib
 import shutil
 import unittest
 
-import cell
-import manual
-import release
-from secure import REQUIRE, Certs, Secured, openssl
+from support import cell, manual, release
+from support.secure import REQUIRE, Certs, Secured, openssl
 
 
 def answer_to_plain(port: int, program: str = cell.COORDCTL) -> str:

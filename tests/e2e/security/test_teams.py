@@ -8,8 +8,7 @@ import unittest
 
 import grpc
 
-import cell
-import secure
+from support import cell, secure
 
 HEALTH = "/grpc.health.v1.Health/Watch"
 GET_ROOT = b"\x0a\x05\x0a\x03\x0a\x01/"  # a packed ExecuteRequest

@@ -10,8 +10,8 @@ import ssl
 import time
 import unittest
 
-import cell
-from secure import REQUIRE, Secured
+from support import cell
+from support.secure import REQUIRE, Secured
 
 WANTS_TLS = "this cell wants TLS: set COORD_TLS"
 SILENT_S = 5  # a server waits so long for a caller's part of the handshake

@@ -7,8 +7,7 @@ import pathlib
 import unittest
 from unittest import mock
 
-import cell
-import machines
+from support import cell, machines
 
 DISK_HUNG = 24
 LARGE = "x" * 100_000

@@ -6,10 +6,7 @@ import json
 import pathlib
 import unittest
 
-import cell
-import machines
-import release
-import secure
+from support import cell, machines, release, secure
 
 SMALL = ("--wal-mib", "1", *cell.STEADY)
 

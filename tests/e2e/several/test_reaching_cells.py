@@ -6,9 +6,7 @@ import os
 import pathlib
 import unittest
 
-import cell
-import machines
-import release
+from support import cell, machines, release
 
 
 class Reaching(unittest.TestCase):

@@ -6,9 +6,7 @@ import os
 import pathlib
 import unittest
 
-import cell
-import machines
-import secure
+from support import cell, machines, secure
 
 SMALL = ("--wal-mib", "1")
 

@@ -8,9 +8,7 @@ import pathlib
 import shutil
 import unittest
 
-import cell
-import machines
-import secure
+from support import cell, machines, secure
 
 
 class Starting(unittest.TestCase):

@@ -7,8 +7,7 @@ import pathlib
 import re
 import unittest
 
-import cell
-import machines
+from support import cell, machines
 
 
 class Paths(unittest.TestCase):

@@ -8,7 +8,7 @@ import os
 import shutil
 from typing import Any
 
-import cell
+from support import cell
 
 IS_THERE = bool(shutil.which("chromium") and shutil.which("chromedriver"))
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",

@@ -6,14 +6,10 @@ loopback ports. It knows their pids, kills by pid, and always cleans up.
 COORD_BIN names the folder with coordd and coordctl (default build/test/bin; for benchmarks,
 build/release/bin). The tests' own programs come from the same build, or, beside build/release, from
 build/test.
-
-Each folder of tests/e2e has a link to this file. `import cell` there makes the other modules of
-support/ importable, and the tests of the other folders.
 """
 
 import atexit
 import contextlib
-import glob
 import json
 import os
 import random
@@ -26,15 +22,12 @@ import sys
 import tempfile
 import unittest
 
-E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path += sorted(glob.glob(os.path.join(glob.escape(E2E), "[a-z]*", "")))
-
-import processes
-import runner
-from processes import CALL_S, Running, deadline, run, spawn, until
+from support import processes, runner
 
 # Tests reach all of processes.py through this module.
-PATIENCE = processes.PATIENCE
+CALL_S, PATIENCE = processes.CALL_S, processes.PATIENCE
+Running = processes.Running
+deadline, run, spawn, until = processes.deadline, processes.run, processes.spawn, processes.until
 is_alive = processes.is_alive
 processes_with = processes.processes_with
 state_of = processes.state_of
@@ -53,6 +46,7 @@ def _plain(folder: str) -> str:
     return top + "/to"
 
 
+E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROOT = _plain(os.path.dirname(os.path.dirname(E2E)))
 HERE = os.path.join(ROOT, "tests", "e2e", "support")
 _RELEASE, _TEST = (os.path.join(ROOT, "build", preset, "bin") for preset in ("release", "test"))

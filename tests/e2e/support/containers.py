@@ -13,7 +13,7 @@ import shutil
 import subprocess
 import tempfile
 
-import cell
+from support import cell
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive"}
 DROPPED = "-sys_time,-sys_module,-sys_boot,-sys_rawio,-syslog,-wake_alarm,-audit_control,-audit_read,-mac_admin"

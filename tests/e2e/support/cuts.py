@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable
 
-import cell
+from support import cell
 
 
 def socket_of(port: int, peer_port: int) -> str:

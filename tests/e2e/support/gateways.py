@@ -6,9 +6,10 @@ import json
 import pathlib
 import re
 import time
+import unittest
 from typing import Any
 
-import cell
+from support import cell
 
 SPEC_FILE = pathlib.Path(cell.ROOT, "tools/gateway/openapi.json")
 SPEC = json.loads(SPEC_FILE.read_text())
@@ -140,3 +141,10 @@ class Gateway(Client):
 
     def __exit__(self, *_: object) -> None:
         self.kill()
+
+
+class Case(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cell = cls.enterClassContext(cell.Cell(1))
+        cls.g = cls.enterClassContext(Gateway(cls.cell))

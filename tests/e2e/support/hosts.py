@@ -6,8 +6,7 @@ import shutil
 import signal
 from unittest import mock
 
-import cell
-import manual
+from support import cell, manual
 
 SYSTEMCTL = """
 if [ "$1" = stop ]; then

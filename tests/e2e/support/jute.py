@@ -6,8 +6,7 @@ import struct
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import cell
-import relays
+from support import cell, relays
 
 CREATE, DELETE, EXISTS, GET, SET, GET_ACL, SET_ACL, CHILDREN = range(1, 9)
 PING, MULTI, AUTH, SASL, CLOSE = 11, 14, 100, 102, -11

@@ -6,7 +6,7 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 
-import cell
+from support import cell
 
 
 class Part(cell.Cell):

@@ -27,7 +27,7 @@ import sys
 import tempfile
 import unittest
 
-import cell
+from support import cell
 
 sys.path.append(os.path.join(cell.ROOT, "tools/dev"))
 import pages

@@ -5,8 +5,7 @@ import os
 import shutil
 from typing import Any
 
-import cell
-import secure
+from support import cell, secure
 
 
 def says(server: cell.Server, words: str, times: int = 1) -> None:

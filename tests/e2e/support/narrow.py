@@ -91,7 +91,7 @@ async def main(pairs):
 if __name__ == "__main__":
     asyncio.run(main(sys.argv[1:]))
 else:
-    import cell
+    from support import cell
 
     class NarrowCell(cell.Cell):
         """A cell whose links are as wide as any until narrow() is called."""

@@ -8,7 +8,7 @@ import shutil
 import socket
 from collections.abc import Iterator, Sequence
 
-import cell
+from support import cell
 
 METRICS_PORT = 7480  # as in the manual
 

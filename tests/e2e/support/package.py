@@ -6,7 +6,7 @@ import sys
 import textwrap
 import unittest
 
-import cell
+from support import cell
 
 SITE = os.path.join(os.path.dirname(cell.BIN), "python")
 sys.path.insert(0, SITE)

@@ -5,7 +5,7 @@ import os
 import shutil
 import tempfile
 
-import cell
+from support import cell
 
 
 def prepare(test):

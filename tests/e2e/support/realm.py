@@ -6,8 +6,7 @@ import pathlib
 import socket
 import unittest.mock
 
-import cell
-import jute
+from support import cell, jute
 
 REALM = "KAZOOTEST.ORG"  # as kazoo's tests expect
 SERVER = "zookeeper/127.0.0.1"

@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-import cell
+from support import cell
 
 PROGRAM = os.path.join(cell.BIN, "coord-zookeeper")
 ROOT = "/zk"

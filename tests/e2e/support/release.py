@@ -10,9 +10,12 @@ import contextlib
 import fcntl
 import glob
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
+import tarfile
+import tempfile
 import unittest
 from collections.abc import Iterator
 
@@ -144,6 +147,14 @@ def main(versions: list[str]) -> None:
         else:
             old.build()
             print(old.bin)
+
+
+def unpack(test, old):
+    """A fresh copy of what that release stored (release/make.py)."""
+    top = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="coord-e2e-")))
+    with tarfile.open(old.stored) as archive:
+        archive.extractall(top)
+    return top
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
 """Replaces every machine of a cell under load, for test_members.py and tests/bench/replace."""
 
 
-import cell
-from cell import REMOVED
+from support import cell
 
 PREFIX = "/renewal"
 
@@ -37,7 +36,7 @@ def replace_all(own, clients, inflight, writes_between, kills):
             if kill:
                 old.kill()
             new = own.replace(old)
-            _demand(kill or old.wait() == REMOVED, f"member {old.id} did not exit as removed")
+            _demand(kill or old.wait() == cell.REMOVED, f"member {old.id} did not exit as removed")
             writer.line(len(writer.lines()) + writes_between, 60)
             lines = [line.split() for line in writer.lines()[seen:]]
             seen += len(lines)

@@ -6,7 +6,7 @@ import shutil
 import tempfile
 import time
 
-import cell
+from support import cell
 
 REQUIRE = ("--tls", "require")
 NEW_KEY = "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"

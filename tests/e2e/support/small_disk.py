@@ -5,7 +5,7 @@ import ctypes
 import os
 import subprocess
 
-import cell
+from support import cell
 
 CLONE_NEWNS = 0x20000
 

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-import cell
+from support import cell
 
 MARK = "COORD_TEST_UNSHARED"
 

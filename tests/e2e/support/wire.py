@@ -4,7 +4,7 @@ rawcall to say it."""
 import os
 import subprocess
 
-import cell
+from support import cell
 
 EXECUTE = "/coord.v1.Coord/Execute"
 SESSION = "/coord.v1.Coord/Session"

@@ -9,8 +9,8 @@ import random
 import struct
 from typing import NamedTuple
 
-import jute
-from jute import acl_of, number, sized
+from support import jute
+from support.jute import acl_of, number, sized
 
 SYNC, CHILDREN_STAT, CHECK, CREATE_STAT, CHECK_WATCHES, REMOVE_WATCHES = 9, 12, 13, 15, 17, 18
 CREATE_CONTAINER, CREATE_TTL, MULTI_READ, SET_WATCHES = 19, 21, 22, 101

@@ -5,8 +5,7 @@ import os
 import subprocess
 import unittest
 
-import cell
-import relays
+from support import cell, relays
 
 PROGRAM = os.path.join(cell.E2E, "zookeeper/programs/Recipes.java")
 JARS = ("curator-client", "curator-framework", "curator-recipes", "guava", "zookeeper", "slf4j-api", "slf4j-nop")

@@ -9,11 +9,8 @@ import hashlib
 import pathlib
 import unittest
 
-import cell
-import jute
+from support import cell, jute, realm, relays
 import random_requests as ops
-import realm
-import relays
 import transcript
 from random_requests import request
 

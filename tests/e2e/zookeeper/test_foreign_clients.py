@@ -5,9 +5,7 @@ import os
 import sys
 import unittest
 
-import cell
-import jute
-import relays
+from support import cell, jute, relays
 
 PROGRAMS = os.path.join(cell.E2E, "zookeeper/programs")
 BUILD_S = 120

@@ -8,9 +8,7 @@ import os
 import sys
 import unittest
 
-import cell
-import realm
-import relays
+from support import cell, realm, relays
 
 sys.dont_write_bytecode = True
 import kazoo.testing.harness

@@ -7,10 +7,8 @@ import re
 import time
 import unittest
 
-import cell
-import jute
-import relays
-from test_metrics import scrape
+from support import cell, jute, relays
+from support.metrics import scrape
 
 METRICS = cell.free_ports(1)
 own = cell.Cell(1, options=(*cell.STEADY, "--audit", "all", "--metrics-listen", f"127.0.0.1:{METRICS}"))

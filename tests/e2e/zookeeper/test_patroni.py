@@ -10,10 +10,9 @@ import signal
 import tempfile
 import unittest
 
-import cell
-import jute
 import psycopg2
-import relays
+
+from support import cell, jute, relays
 
 TTL_S = 20
 START_S = 60

@@ -15,10 +15,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-import cell
-import jute
-import relays
-from jute import Client, Wire, number, sized
+from support import cell, jute, relays
+from support.jute import Client, Wire, number, sized
 
 
 def digest(secret):

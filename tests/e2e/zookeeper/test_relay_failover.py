@@ -6,12 +6,9 @@ import os
 import time
 import unittest
 
-import cell
-import jute
-import memory_cell
-import relays
-from jute import Client, number, sized
-from test_balancers import Haproxy, Nginx, configuration
+from support import cell, jute, memory_cell, relays
+from support.balancers import Haproxy, Nginx, configuration
+from support.jute import Client, number, sized
 
 
 class Failover(unittest.TestCase):

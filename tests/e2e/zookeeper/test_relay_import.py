@@ -10,10 +10,8 @@ import threading
 import time
 import unittest
 
-import cell
-import jute
-import relays
-from jute import Client, number, sized
+from support import cell, jute, relays
+from support.jute import Client, number, sized
 
 GET_ROOT = number(jute.GET) + sized("/")
 

@@ -7,11 +7,8 @@ import shutil
 import ssl
 import unittest
 
-import cell
-import jute
-import relays
-import secure
-from jute import Client
+from support import cell, jute, relays, secure
+from support.jute import Client
 
 
 def context(trusted, folder=None):

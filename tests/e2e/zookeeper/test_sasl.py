@@ -9,15 +9,11 @@ import tempfile
 import time
 import unittest
 
-import cell
-import jute
+from support import cell, jute, realm, relays, release
+from support.jute import Client, sized
+from support.realm import REALM, log_in
 import random_requests
-import realm
-import relays
-import release
 import transcript
-from jute import Client, sized
-from realm import REALM, log_in
 
 USERS = "\ufeff# two users\r\nann:se:cret \r\n#gone:old\r\n\r\nsuper:word\r\nboss:word"
 REQUIRED = -124

@@ -7,8 +7,7 @@ import sys
 import tempfile
 import unittest
 
-import cell
-import relays
+from support import cell, relays
 
 sys.dont_write_bytecode = True
 sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
@@ -42,7 +41,7 @@ class Checks(unittest.TestCase):
         own = self.enterContext(cell.Cell(1, options=cell.STEADY))
         relay = self.enterContext(relays.serving(own))[0]
         self.enterContext(cell.Running([sys.executable, "-B", CLIENT, self.path, "c", "1", str(relay.port)],
-                                       env={**os.environ, "PYTHONPATH": cell.HERE}))
+                                       env={**os.environ, "PYTHONPATH": cell.E2E}))
         cell.until(lambda: Trace(str(self.path)).counts["bursts"] > 30, 10, "all workers write")
         self.assertEqual(Trace(str(self.path)).anomalies(), [])
 

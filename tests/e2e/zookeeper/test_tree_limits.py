@@ -5,13 +5,10 @@ import json
 import random
 import unittest
 
-import cell
-import jute
+from support import cell, jute, relays, release
+from support.jute import Client, sized
 import random_requests as ops
-import relays
-import release
 import transcript
-from jute import Client, sized
 
 MIB = 1024 * 1024
 BAD_ARGUMENTS = -8

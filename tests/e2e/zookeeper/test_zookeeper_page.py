@@ -8,11 +8,8 @@ import shlex
 import signal
 import socket
 
-import cell
-import manual
-import realm
-import relays
-from jute import Client
+from support import cell, manual, realm, relays
+from support.jute import Client
 
 
 class ZooKeeper(manual.Page):

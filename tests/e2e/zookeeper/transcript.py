@@ -14,9 +14,9 @@ import itertools
 from collections.abc import Iterator
 from typing import Any
 
-import jute
+from support import jute
+from support.jute import Client, Reader, Reply, number, sized
 import random_requests as ops
-from jute import Client, Reader, Reply, number, sized
 from random_requests import Generator, Request
 
 SESSIONS = 3
