@@ -51,7 +51,7 @@ uint64_t tls_files_version(const char *dir)
     return version;
 }
 
-const char *tls_flaw(long error)
+const char *tls_error_text(long error)
 {
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -186,7 +186,7 @@ static bool check_chain(const struct file *f, SSL_CTX *context, int purpose)
 {
     X509_STORE_CTX *check = begin_check(context);
     bool valid = (X509_STORE_CTX_set_purpose(check, purpose) && X509_verify_cert(check) == 1) ||
-                 fail(f, "the certificate ", tls_flaw(X509_STORE_CTX_get_error(check)));
+                 fail(f, "the certificate ", tls_error_text(X509_STORE_CTX_get_error(check)));
     X509_STORE_CTX_free(check);
     return valid;
 }

@@ -28,7 +28,7 @@ STACK_OF(X509) * tls_files_cas(SSL_CTX *context);
 /* The lists in crl.pem, or none if it is absent; NULL on failure. tls_lists.h verifies them. */
 STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, char *why);
 
-/* An X509_V_ERR as a flaw, such as "has expired". */
-const char *tls_flaw(long error);
+/* An X509_V_ERR as an error, such as "has expired". */
+const char *tls_error_text(long error);
 
 #endif

@@ -110,18 +110,18 @@ static bool has_control(const unsigned char *text, int length)
 static const char *copy_name(const ASN1_STRING *string, char ret[TLS_NAME_BYTES])
 {
     unsigned char *text = NULL;
-    const char *flaw = NULL;
+    const char *error = NULL;
     int length = ASN1_STRING_to_UTF8(&text, string);
     if (length <= 0)
-        flaw = "has an empty or unreadable name";
+        error = "has an empty or unreadable name";
     else if (length >= TLS_NAME_BYTES)
-        flaw = "has a name that is too long: the limit is 255 bytes";
+        error = "has a name that is too long: the limit is 255 bytes";
     else if (has_control(text, length))
-        flaw = "has a name with control characters";
+        error = "has a name with control characters";
     else
         (void)snprintf(ret, TLS_NAME_BYTES, "%.*s", length, (const char *)text);
     OPENSSL_free(text);
-    return flaw;
+    return error;
 }
 
 static uint32_t member_named(const struct tls_members *members, const char *dns, uint32_t wanted)
@@ -179,16 +179,16 @@ static const char *copy_common_name(const X509 *cert, char ret[TLS_NAME_BYTES])
 static const char *copy_user_name(const X509 *cert, char ret[TLS_NAME_BYTES])
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
-    const char *flaw = NULL;
+    const char *error = NULL;
     int uris = 0;
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         if (name->type == GEN_URI)
-            flaw = ++uris == 1 ? copy_name(name->d.uniformResourceIdentifier, ret)
-                               : "has several URIs: only one can be its name";
+            error = ++uris == 1 ? copy_name(name->d.uniformResourceIdentifier, ret)
+                                : "has several URIs: only one can be its name";
     }
     GENERAL_NAMES_free(names);
-    return uris == 0 ? copy_common_name(cert, ret) : flaw;
+    return uris == 0 ? copy_common_name(cert, ret) : error;
 }
 
 static const char *check_user_name(const char *name)
@@ -223,12 +223,12 @@ const char *tls_principal_of(const struct tls_members *members, const X509 *cert
                        tls_member_of(members, cert, TLS_ANY_MEMBER) != 0 ? 0 : id);
         return NULL;
     }
-    const char *flaw = copy_user_name(cert, ret);
-    if (flaw == NULL)
-        flaw = check_user_name(ret);
-    if (flaw == NULL && tls_names_byzantine(cert))
-        flaw = "belongs to a member of a Byzantine cell, but not to a member of this cell";
-    if (flaw == NULL && members->byzantine && has_name(cert, "coord-operator"))
-        flaw = name_operator(ret);
-    return flaw;
+    const char *error = copy_user_name(cert, ret);
+    if (error == NULL)
+        error = check_user_name(ret);
+    if (error == NULL && tls_names_byzantine(cert))
+        error = "belongs to a member of a Byzantine cell, but not to a member of this cell";
+    if (error == NULL && members->byzantine && has_name(cert, "coord-operator"))
+        error = name_operator(ret);
+    return error;
 }

@@ -37,7 +37,8 @@ uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint
 /* Whether it is that of a member of a Byzantine cell. */
 bool tls_names_byzantine(const X509 *cert);
 /* member:N (member:0 for the name of all), else the only URI, else the CN. In a Byzantine cell, the
- * DNS name coord-operator makes that operator:NAME. Returns NULL, or a flaw such as "has no name".
+ * DNS name coord-operator makes that operator:NAME. Returns NULL, or an error such as "has no
+ * name".
  */
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES]);

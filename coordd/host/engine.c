@@ -61,7 +61,7 @@ int engine_new_paxos(const struct engine_start *start, struct engine **ret)
         .add_revocations = replica_add_revocations,
         .revocations = replica_revocations,
         .view = view,
-        .figures = replica_figures,
+        .stats = replica_stats,
         .state = state,
         .members = members,
     };

@@ -73,7 +73,7 @@ int64_t host_wake_at_ns(const struct host *h);
 /* After each port_poll, with the present time. Returns the time of its end, which is `now_ns` if
  * there was nothing to do. Does nothing unless the host is open; so do the next two. */
 int64_t host_step(struct host *h, int64_t now_ns);
-/* Several times a second: brings up to date what status answers and the door know. */
+/* Several times a second: brings up to date what status answers and the listener know. */
 void host_look(struct host *h);
 /* The process is about to end: a leader steps down, and a hung disk is given up sooner. */
 void host_stop(struct host *h);

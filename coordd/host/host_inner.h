@@ -20,8 +20,8 @@ struct host {
     struct port *_Atomic port;                   /* borrowed; NULL before host_open */
     atomic_bool has_reports;                     /* of the disk threads */
     atomic_bool has_ended;                       /* options.ended was called */
-    pthread_mutex_t audit_mutex;                 /* for the door's thread; guards the next field */
-    struct audit *audit;                         /* owned */
+    pthread_mutex_t audit_mutex; /* for the listener's thread; guards the next field */
+    struct audit *audit;         /* owned */
 
     /* From host_load to host_close. The driver's rpc is set while the host is open. */
     struct loaded loaded;

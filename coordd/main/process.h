@@ -9,14 +9,14 @@
 #include "coordd/seats/seating.h"
 #include "coordd/settings/config_cells.h"
 
-typedef void keeper_errand(void *context);
+typedef void supervisor_errand(void *context);
 
-/* A thread of keeper.h. */
-struct keeper {
+/* A thread of supervisor.h. */
+struct supervisor {
     pthread_t thread;
     bool is_started;
     atomic_bool has_ended;
-    keeper_errand *_Atomic errand; /* that it waits for */
+    supervisor_errand *_Atomic errand; /* that it waits for */
 };
 
 /* One directory. It gets a new host and new settings at each start. */
@@ -45,7 +45,7 @@ struct process_cell {
     bool is_closed;                 /* no thread uses the host, so it can be freed */
     char recorded[CELL_FILE_BYTES]; /* the default cell, as the directory has it */
 
-    struct keeper keeper;
+    struct supervisor supervisor;
     enum cell_wish next_wish;
     struct serve_config *next_config; /* owned; for cell_renew */
     bool had_member;                  /* at the last look */
@@ -55,7 +55,8 @@ struct process {
     const struct serve_config *config; /* borrowed; the first cell's */
     struct process_cell *cells;        /* owned */
     atomic_uint count;                 /* only grows, up to PORT_CELLS_MAX */
-    pthread_mutex_t hosts_mutex; /* the door's thread uses the hosts, and cell_renew frees them */
+    pthread_mutex_t
+        hosts_mutex; /* the listener's thread uses the hosts, and cell_renew frees them */
     const struct host_parts *parts; /* borrowed */
     char default_name[CELL_FILE_BYTES];
     uint32_t seat;
@@ -68,7 +69,7 @@ struct process {
     struct port *port;         /* owned */
 
     char *cells_dir; /* owned; resolved. NULL: none */
-    struct keeper finder;
+    struct supervisor finder;
     struct cell_path found;
     bool is_full; /* the last directory that was found got no place */
     atomic_bool is_ending;

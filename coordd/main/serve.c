@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "coordd/host/exit_codes.h"
-#include "coordd/main/keeper.h"
 #include "coordd/main/slow_rounds.h"
+#include "coordd/main/supervisor.h"
 #include "coordd/main/turns.h"
 #include "coordd/metrics/metrics.h"
 #include "coordd/os/clock.h"

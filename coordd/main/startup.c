@@ -18,7 +18,7 @@
 #include "coordd/host/host_watch.h"
 #include "coordd/host/security.h"
 #include "coordd/main/default_cell.h"
-#include "coordd/main/keeper.h"
+#include "coordd/main/supervisor.h"
 #include "coordd/os/log.h"
 #include "coordd/os/memory.h"
 #include "coordd/os/thread.h"
@@ -148,7 +148,7 @@ static void record(struct process_cell *c)
 
 static int load_all(struct process *p)
 {
-    int status = keepers_find_cells(p);
+    int status = supervisors_find_cells(p);
     if (status == COORDD_EXIT_OK)
         status = settle_each(p, configure);
     if (status != COORDD_EXIT_OK)
@@ -230,8 +230,8 @@ static int start_tls(struct process *p, const struct process_cell *first)
                : fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
 }
 
-/* The door knows no cell, and one cell must not limit the clients of another. So the most generous
- * quota holds. */
+/* The listener knows no cell, and one cell must not limit the clients of another. So the most
+ * generous quota holds. */
 static uint64_t connection_quota(void *context, const char *principal)
 {
     struct process *p = context;

@@ -41,7 +41,7 @@ static void describe_process(struct page *p, const struct sample *s)
 static void describe_role(struct page *p, const struct cell_sample *c)
 {
     const struct replica_view *v = &c->host.view;
-    const struct replica_figures *f = &c->figures;
+    const struct replica_stats *f = &c->stats;
     gauge(p, "coord_member_id", c->host.self, "The id of this member.");
     gauge(p, "coord_is_leader", v->serving, "1 if this member leads and serves requests.");
     gauge(p, "coord_has_leader", v->led, "1 if it leads, or follows a leader with a majority.");
@@ -62,7 +62,7 @@ static void describe_role(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_voters_alive", f->voters_alive, "Voters that answer this leader, with itself.");
 }
 
-static void describe_peer(struct page *p, const struct peer_figures *peer, bool leads)
+static void describe_peer(struct page *p, const struct peer_stats *peer, bool leads)
 {
     char id[16];
     (void)snprintf(id, sizeof id, "%u", peer->id);
@@ -81,7 +81,7 @@ static void describe_peer(struct page *p, const struct peer_figures *peer, bool 
                    "Time from a message of this leader to the peer's answer.");
 }
 
-static void describe_byzantine(struct page *p, const struct replica_figures *f)
+static void describe_byzantine(struct page *p, const struct replica_stats *f)
 {
     gauge(p, "coord_byzantine_view", f->view, "The view, which rises with each change of leader.");
     for (uint32_t i = 0; i < f->voters_count; i++) {
@@ -103,9 +103,8 @@ static void describe_log(struct page *p, const struct cell_sample *c)
     page_histogram(p, "coord_fsync_duration_seconds", &c->disk.commit_times,
                    "Commits of the log, each a write and an fsync.");
     gauge(p, "coord_checkpoint_slot", v->checkpoint, "The slot of the last saved state.");
-    counter(p, "coord_checkpoints_total", c->figures.checkpoints,
-            "Times that the state was saved.");
-    counter(p, "coord_snapshots_installed_total", c->figures.snapshots,
+    counter(p, "coord_checkpoints_total", c->stats.checkpoints, "Times that the state was saved.");
+    counter(p, "coord_snapshots_installed_total", c->stats.snapshots,
             "Snapshots that this member has taken from a peer.");
     gauge(p, "coord_snapshot_receiving_bytes", v->transfer_bytes,
           "The part of a snapshot that has arrived; 0 if none is under way.");
@@ -120,7 +119,7 @@ static void count_refused(struct page *p, const char *reason, uint64_t count)
 static void describe_requests(struct page *p, const struct cell_sample *c)
 {
     static const char requests[] = "Reads that were served, and writes that were received.";
-    const struct replica_figures *f = &c->figures;
+    const struct replica_stats *f = &c->stats;
     counter(page_with(p, "kind", "read"), "coord_requests_total", f->reads, requests);
     counter(page_with(p, "kind", "write"), "coord_requests_total", f->writes, requests);
     page_histogram(p, "coord_write_duration_seconds", &f->write_times,
@@ -143,7 +142,7 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
 
 static void describe_state(struct page *p, const struct cell_sample *c)
 {
-    const struct replica_figures *f = &c->figures;
+    const struct replica_stats *f = &c->stats;
     gauge(p, "coord_sessions", f->sessions, "Sessions, including those of kept locks.");
     counter(p, "coord_sessions_expired_total", f->sessions_expired,
             "Sessions that expired while this member served them.");
@@ -169,7 +168,7 @@ static void describe_state(struct page *p, const struct cell_sample *c)
 
 static void describe_disk(struct page *p, const struct cell_sample *c)
 {
-    const struct replica_figures *f = &c->figures;
+    const struct replica_stats *f = &c->stats;
     gauge(p, "coord_disk_full", c->disk.low, "1 if this member counts its disk as full.");
     if (c->disk.bytes != 0) {
         gauge(p, "coord_disk_free_bytes", c->disk.free_bytes, "Free space for the data directory.");
@@ -199,10 +198,10 @@ void catalog_print(const struct sample *s, FILE *out)
         if (!c->host.open)
             continue;
         describe_role(&p, c);
-        for (uint32_t i = 0; i < c->figures.peers_count; i++)
-            describe_peer(&p, &c->figures.peers[i], c->figures.leads);
-        if (c->figures.byzantine)
-            describe_byzantine(&p, &c->figures);
+        for (uint32_t i = 0; i < c->stats.peers_count; i++)
+            describe_peer(&p, &c->stats.peers[i], c->stats.leads);
+        if (c->stats.byzantine)
+            describe_byzantine(&p, &c->stats);
         describe_log(&p, c);
         describe_requests(&p, c);
         describe_state(&p, c);

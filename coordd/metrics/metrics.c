@@ -50,7 +50,7 @@ static void sample_cell(const struct host *host, struct cell_sample *to)
 {
     to->host = host_counters(host);
     if (to->host.open) {
-        to->host.engine->figures(to->host.engine, &to->figures);
+        to->host.engine->stats(to->host.engine, &to->stats);
         if (to->host.journal != NULL)
             journal_disk(to->host.journal, &to->disk);
     }

@@ -4,12 +4,12 @@
 
 #include "coordd/host/host.h"
 #include "coordd/host/journal.h"
-#include "coordd/replica/figures.h"
+#include "coordd/replica/stats.h"
 
 struct cell_sample {
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     struct host_counters host; /* without its pointers; the rest is zero unless it is open */
-    struct replica_figures figures;
+    struct replica_stats stats;
     struct journal_disk disk;
 };
 

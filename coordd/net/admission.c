@@ -83,10 +83,10 @@ static bool name_local_user(const struct admission *a, int fd, struct connection
 static bool authenticate(const struct admission *a, int fd, struct connection *c, struct verdict *v)
 {
     if (c->kind == CONNECTION_TLS) {
-        const char *flaw = tls_check_peer(a->tls, c->socket, v->who);
-        if (flaw != NULL)
-            (void)snprintf(v->text, sizeof v->text, "your certificate %s", flaw);
-        return flaw == NULL;
+        const char *error = tls_check_peer(a->tls, c->socket, v->who);
+        if (error != NULL)
+            (void)snprintf(v->text, sizeof v->text, "your certificate %s", error);
+        return error == NULL;
     }
     bool local = c->kind == CONNECTION_LOCAL;
     if (local && name_local_user(a, fd, c, v->who))
@@ -180,9 +180,9 @@ struct verdict admission_decide_forwarded(const struct admission *a,
         (void)snprintf(v.text, sizeof v.text, "only a member's certificate may forward calls");
         return v;
     }
-    const char *flaw = secure ? tls_check_chain(a->tls, chain, v.who, &member) : NULL;
-    if (flaw != NULL) {
-        (void)snprintf(v.text, sizeof v.text, "your certificate %s", flaw);
+    const char *error = secure ? tls_check_chain(a->tls, chain, v.who, &member) : NULL;
+    if (error != NULL) {
+        (void)snprintf(v.text, sizeof v.text, "your certificate %s", error);
     } else if (!member && exceeds_quota(a, &v)) {
         v.kind = VERDICT_FULL;
     } else {

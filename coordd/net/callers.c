@@ -29,11 +29,12 @@
 
 enum {
     ORIGINS_MAX = 1024, /* addresses share a counter if they are as many */
-    TOKEN_HANDSHAKES = DOOR_SILENT_MAX,
+    TOKEN_HANDSHAKES = LISTENER_SILENT_MAX,
     TLS_FIRST_BYTE = 0x16,
     REJECTED_BYTES_MAX = 128 * 1024, /* a rejected caller that sends more is disconnected */
 };
-_Static_assert(DOOR_HANDSHAKES_MAX < DOOR_SILENT_MAX, "some caller can always be displaced");
+_Static_assert(LISTENER_HANDSHAKES_MAX < LISTENER_SILENT_MAX,
+               "some caller can always be displaced");
 
 enum caller_state {
     CALLER_UNUSED,
@@ -65,7 +66,7 @@ struct callers {
     struct list waiting; /* by deadline */
     struct list unused;
     uint16_t origins[ORIGINS_MAX]; /* how many callers each has */
-    struct caller list[DOOR_SILENT_MAX];
+    struct caller list[LISTENER_SILENT_MAX];
 };
 
 /* ---- bookkeeping ---- */
@@ -284,7 +285,7 @@ bool callers_make_room(struct callers *all)
     if (goes == NULL)
         return false;
     for (struct list *at = goes; at != &all->waiting; at = at->next) {
-        if (all->origins[container_of(at, struct caller, place)->origin] > DOOR_SHARE) {
+        if (all->origins[container_of(at, struct caller, place)->origin] > LISTENER_SHARE) {
             goes = at;
             break;
         }
@@ -295,7 +296,7 @@ bool callers_make_room(struct callers *all)
 
 bool callers_are_busy(const struct callers *all)
 {
-    return all->computing_count >= DOOR_HANDSHAKES_MAX;
+    return all->computing_count >= LISTENER_HANDSHAKES_MAX;
 }
 
 void callers_add(struct callers *all, int fd, const struct sockaddr_storage *from)
@@ -311,7 +312,7 @@ void callers_add(struct callers *all, int fd, const struct sockaddr_storage *fro
     c->fd = fd;
     memcpy(&c->from, from, sizeof c->from);
     c->origin = origin_of(from);
-    c->until_ns = rpc_now_ns() + ms_to_ns(DOOR_SILENT_MS);
+    c->until_ns = rpc_now_ns() + ms_to_ns(LISTENER_SILENT_MS);
     all->origins[c->origin]++;
     list_remove(&c->place);
     insert_by_deadline(all, c);
@@ -344,7 +345,7 @@ struct callers *callers_new(int epoll, const struct door_calls *calls, void *con
     all->handshakes_fd = -1;
     list_init(&all->waiting);
     list_init(&all->unused);
-    for (uint32_t i = 0; i < DOOR_SILENT_MAX; i++)
+    for (uint32_t i = 0; i < LISTENER_SILENT_MAX; i++)
         list_append(&all->unused, &all->list[i].place);
     if (calls->admission.tls == NULL)
         return all;
@@ -362,7 +363,7 @@ void callers_free(struct callers *all)
     if (all == NULL)
         return;
     handshakes_free(all->handshakes);
-    for (uint32_t i = 0; i < DOOR_SILENT_MAX; i++) {
+    for (uint32_t i = 0; i < LISTENER_SILENT_MAX; i++) {
         if (all->list[i].state != CALLER_UNUSED)
             hang_up(all, &all->list[i]);
     }

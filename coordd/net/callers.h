@@ -1,12 +1,12 @@
-/* callers.h - the connections that the door has accepted and not yet passed on. Only the door's
- * thread uses them. */
+/* callers.h - the connections that the listener has accepted and not yet passed on. Only the
+ * listener's thread uses them. */
 #ifndef COORD_NET_CALLERS_H
 #define COORD_NET_CALLERS_H
 
-#include "coordd/net/door.h"
+#include "coordd/net/listener.h"
 
-/* Their events in the door's epoll set have a data.u32 below this. */
-enum { CALLERS_TOKENS = DOOR_SILENT_MAX + 1 };
+/* Their events in the listener's epoll set have a data.u32 below this. */
+enum { CALLERS_TOKENS = LISTENER_SILENT_MAX + 1 };
 
 struct callers;
 
@@ -14,7 +14,7 @@ struct callers;
 struct callers *callers_new(int epoll, const struct door_calls *calls, void *context);
 void callers_free(struct callers *all);
 
-/* DOOR_HANDSHAKES_MAX is reached: nobody may be added. */
+/* LISTENER_HANDSHAKES_MAX is reached: nobody may be added. */
 bool callers_are_busy(const struct callers *all);
 /* Takes `fd` over. */
 void callers_add(struct callers *all, int fd, const struct sockaddr_storage *from);

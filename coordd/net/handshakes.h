@@ -1,5 +1,5 @@
 /* handshakes.h - the threads that compute the TLS handshakes of incoming connections. They never
- * wait for a socket: the door does, and submits a handshake again when it can go on. */
+ * wait for a socket: the listener does, and submits a handshake again when it can go on. */
 #ifndef COORD_NET_HANDSHAKES_H
 #define COORD_NET_HANDSHAKES_H
 

@@ -268,12 +268,12 @@ const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
     if (cert == NULL)
         return "is missing: no certificate was sent; COORD_TLS needs cert.pem and key.pem";
     (void)pthread_mutex_lock(&t->mutex);
-    const char *flaw = tls_principal_of(&t->members, cert, principal);
+    const char *error = tls_principal_of(&t->members, cert, principal);
     (void)pthread_mutex_unlock(&t->mutex);
     if (SSL_get_verify_result(ssl) != X509_V_OK)
-        return tls_flaw(SSL_get_verify_result(ssl));
+        return tls_error_text(SSL_get_verify_result(ssl));
     tls_lists_see_chain(t->lists, SSL_get0_verified_chain(ssl));
-    return is_peer_revoked(t, ssl) ? tls_flaw(X509_V_ERR_CERT_REVOKED) : flaw;
+    return is_peer_revoked(t, ssl) ? tls_error_text(X509_V_ERR_CERT_REVOKED) : error;
 }
 
 void tls_recheck_peer(struct tls *t, struct tls_socket *s)
@@ -324,11 +324,11 @@ const char *tls_check_chain(struct tls *t, const STACK_OF(X509) * chain,
     if (cert == NULL)
         return "was not forwarded";
     (void)pthread_mutex_lock(&t->mutex);
-    const char *flaw = tls_principal_of(&t->members, cert, principal);
+    const char *error = tls_principal_of(&t->members, cert, principal);
     *ret_is_member = tls_member_of(&t->members, cert, 0) != 0;
     (void)pthread_mutex_unlock(&t->mutex);
     tls_lists_see_chain(t->lists, chain);
-    return tls_is_chain_revoked(t, chain) ? tls_flaw(X509_V_ERR_CERT_REVOKED) : flaw;
+    return tls_is_chain_revoked(t, chain) ? tls_error_text(X509_V_ERR_CERT_REVOKED) : error;
 }
 
 uint64_t tls_revocations_version(const struct tls *t)

@@ -50,13 +50,13 @@ int64_t tls_not_before(struct tls *t); /* of the certificate that ends then */
 bool tls_ends_soon(struct tls *t);
 
 struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
-/* After the handshake. Returns NULL, or the flaw of the peer's certificate, such as "is revoked".
- * `principal` is set in both cases; with a flaw it may be empty, and is only a claim. */
+/* After the handshake. Returns NULL, or the error of the peer's certificate, such as "is revoked".
+ * `principal` is set in both cases; with an error it may be empty, and is only a claim. */
 const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
                            char principal[TLS_NAME_BYTES]);
 /* After connection_add: cuts the connection if a revocation came since tls_check_peer. */
 void tls_recheck_peer(struct tls *t, struct tls_socket *s);
-/* For a peer without a flaw. `id` 0: any member. */
+/* For a peer without an error. `id` 0: any member. */
 bool tls_peer_is_member(struct tls *t, const struct tls_socket *s, uint32_t id);
 /* False if tls_members is set, and lacks the id. */
 bool tls_knows_member(struct tls *t, uint32_t id);

@@ -61,7 +61,7 @@ struct election {
 };
 
 /* The state of the member_record in the storage (record.c). */
-struct record {
+struct record_state {
     uint32_t level, level_durable;
     uint64_t chosen; /* as it was handed out last */
     bool removed;
@@ -79,7 +79,7 @@ struct paxos {
     struct election election;
     struct rollback rollback;
     struct hellos hellos;
-    struct record record;
+    struct record_state record;
     bool started; /* loading is over */
     struct prng prng;
     enum paxos_role role;

@@ -13,7 +13,7 @@ static void halt_removed(struct paxos_effects *out)
 
 void record_save(struct paxos *p, struct paxos_effects *out)
 {
-    struct record *r = &p->record;
+    struct record_state *r = &p->record;
     struct member_record record = {.level = r->level,
                                    .removed = r->removed,
                                    .chosen = p->acceptor.chosen,
@@ -29,7 +29,7 @@ void record_save(struct paxos *p, struct paxos_effects *out)
 
 void record_tick(struct paxos *p, struct paxos_effects *out)
 {
-    struct record *r = &p->record;
+    struct record_state *r = &p->record;
 
     if (r->owed)
         record_save(p, out);

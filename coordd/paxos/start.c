@@ -82,11 +82,11 @@ static const char *take_members(struct paxos *p)
     if (p->config.record.length > 0 &&
         (!member_record_decode(p->config.record, &record) || record.level > p->config.level))
         return "the stored member list is damaged, or needs a later program";
-    p->record = (struct record){.level = record.level,
-                                .level_durable = record.level,
-                                .chosen = record.chosen,
-                                .removed = record.removed,
-                                .busy = record.removed};
+    p->record = (struct record_state){.level = record.level,
+                                      .level_durable = record.level,
+                                      .chosen = record.chosen,
+                                      .removed = record.removed,
+                                      .busy = record.removed};
     p->stopped = record.removed;
     self = cell_find(&record.list, p->config.self);
     if (self != NULL && self->joined_slot != 0) {

@@ -1,7 +1,7 @@
 add_library(coord_replica STATIC
     divergence.c
     drain.c
-    figures.c
+    stats.c
     hand_over.c
     loading.c
     member_admin.c

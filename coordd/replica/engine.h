@@ -4,8 +4,8 @@
 #ifndef COORD_REPLICA_ENGINE_H
 #define COORD_REPLICA_ENGINE_H
 
-#include "coordd/replica/figures.h"
 #include "coordd/replica/replica.h"
+#include "coordd/replica/stats.h"
 
 struct listed_seats;
 
@@ -36,7 +36,7 @@ struct engine {
     const struct revocations *(*revocations)(struct engine *e);
 
     void (*view)(const struct engine *e, int64_t now_ns, struct replica_view *ret);
-    void (*figures)(const struct engine *e, struct replica_figures *ret);
+    void (*stats)(const struct engine *e, struct replica_stats *ret);
     const struct state *(*state)(const struct engine *e);
     const struct cell_config *(*members)(const struct engine *e);
     /* May be NULL. The key that a link to this member needs; it changes with EFFECT_MEMBERS. */

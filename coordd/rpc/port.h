@@ -1,7 +1,7 @@
 /* port.h - the gRPC server of a process. All its cells share it.
  *
- * The door admits a connection without knowing a cell. Each call then picks its cell (cells.c), and
- * goes to that cell's struct rpc (rpc.h).
+ * The listener admits a connection without knowing a cell. Each call then picks its cell (cells.c),
+ * and goes to that cell's struct rpc (rpc.h).
  *
  * One thread uses a port and all its rpcs: the one that calls port_poll. Only port_wake may be
  * called from another. */

@@ -87,7 +87,7 @@ static bool closes_the_socket(struct self_test *t)
 }
 
 /* What gRPC fails to do, or NULL. */
-static const char *find_flaw(struct self_test *t)
+static const char *find_error(struct self_test *t)
 {
     const grpc_op greet = {.op = GRPC_OP_SEND_INITIAL_METADATA};
     if (!run(t, t->dialled, greet) || !run(t, t->accepted, greet))
@@ -115,11 +115,11 @@ bool rpc_self_test(char *why)
     }
     t = (struct self_test){0};
     connect_both(&t, sockets);
-    const char *flaw = find_flaw(&t);
-    if (flaw != NULL) {
+    const char *error = find_error(&t);
+    if (error != NULL) {
         (void)snprintf(why, RPC_WHY_BYTES,
                        "this gRPC (core %s) does not %s; build coordd with gRPC 1.51 or 1.83",
-                       grpc_version_string(), flaw);
+                       grpc_version_string(), error);
         return false;
     }
     connection_release(t.connection);

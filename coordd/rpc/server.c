@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/net/door.h"
+#include "coordd/net/listener.h"
 #include "coordd/rpc/credentials.h"
 #include "coordd/rpc/forward/forward.h"
 #include "libcoord/base/avl.h"

@@ -106,9 +106,9 @@ static void refuse_member(struct tls_dial *d, const char *name)
 static void check_peer(struct tls_dial *d)
 {
     char name[TLS_NAME_BYTES];
-    const char *flaw = tls_check_peer(d->tls, d->socket, name);
-    if (flaw != NULL)
-        (void)fail(d, TLS_DIAL_UNTRUSTED, "the peer's certificate ", flaw);
+    const char *problem = tls_check_peer(d->tls, d->socket, name);
+    if (problem != NULL)
+        (void)fail(d, TLS_DIAL_UNTRUSTED, "the peer's certificate ", problem);
     else if (!tls_peer_is_member(d->tls, d->socket, d->member))
         refuse_member(d, name);
 }

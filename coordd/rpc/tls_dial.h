@@ -15,7 +15,7 @@ enum tls_dial_outcome {
     TLS_DIAL_CONNECTED,
     TLS_DIAL_UNREACHABLE,
     TLS_DIAL_NO_TLS,    /* it accepted the connection, but the handshake failed */
-    TLS_DIAL_UNTRUSTED, /* its certificate has a flaw, or is not that member's */
+    TLS_DIAL_UNTRUSTED, /* its certificate has an error, or is not that member's */
 };
 
 struct tls_dial_result {

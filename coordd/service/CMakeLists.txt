@@ -19,7 +19,7 @@ add_library(coord_service STATIC
     leases.c
     level.c
     link.c
-    lookouts.c
+    leader_watches.c
     meters.c
     quota_answer.c
     redirects.c

@@ -13,7 +13,7 @@
  *   meters.c    watches and request rates of principals: a header of its own
  *   quota_answer.c  quotas and their usage, as clients get them
  *   redirects.c clients that wait until a leader is known
- *   lookouts.c  clients that ask a follower for the next leader
+ *   leader_watches.c  clients that ask a follower for the next leader
  *   streams.c   the queue of each client's stream
  *   incoming.c  what clients send
  *   requests.c  writes into batches, reads from the state
@@ -96,8 +96,8 @@ struct client_stream {
     uint64_t session;      /* once it is opened or attached */
     uint64_t last_slot;    /* of its last write: later reads wait for it */
     uint64_t settled_slot; /* what the session sent on another stream is not behind it */
-    struct list redirects; /* in service.redirects or lookouts while it waits for a leader */
-    uint64_t known_term;   /* of this member's leader, when it joined the lookouts */
+    struct list redirects; /* in service.redirects or leader watches while it waits for a leader */
+    uint64_t known_term;   /* of this member's leader, when it joined the leader watches */
     int64_t redirect_until_ns;
     bool lacks_messages; /* not all that it said there was kept */
     struct renewal renewal;
@@ -239,10 +239,10 @@ void redirects_keep(struct service *sv, struct client_stream *s, struct slice by
 void redirects_tick(struct service *sv);
 int64_t redirects_wake_at(const struct service *sv);
 
-/* lookouts.c */
+/* leader_watches.c */
 void lookouts_add(struct service *sv, struct client_stream *s, uint64_t after_term);
-void lookouts_tick(struct service *sv);
-int64_t lookouts_wake_at(const struct service *sv);
+void leader_watches_tick(struct service *sv);
+int64_t leader_watches_wake_at(const struct service *sv);
 
 /* streams.c */
 void streams_opened(struct service *sv, const struct replica_event *e);

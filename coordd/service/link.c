@@ -142,8 +142,8 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
                 const Coord__V1__Request *q, const char *full, Coord__V1__Command *command)
 {
     struct client_stream *s = live(sv, id);
-    char flaw[WHY_BYTES_MAX] = "";
-    const char *why = flaw;
+    char error[WHY_BYTES_MAX] = "";
+    const char *why = error;
     enum err e = ERR_INVALID;
 
     command->seq = q->seq;
@@ -158,7 +158,7 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
         e = ERR_UNSUPPORTED;
         why = unsupported(sv, command);
     } else {
-        e = state_check_command(command, flaw, sizeof flaw);
+        e = state_check_command(command, error, sizeof error);
     }
     if (e == ERR_OK && full != NULL && takes_space(sv, command)) {
         e = ERR_NO_SPACE;

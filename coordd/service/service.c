@@ -23,7 +23,7 @@ void service_init(struct service *sv, const struct replica_config *config,
     list_init(&sv->waiting);
     list_init(&sv->waiting_todo);
     list_init(&sv->redirects);
-    list_init(&sv->lookouts);
+    list_init(&sv->leader_watches);
     list_init(&sv->renewals);
     list_init(&sv->blocking);
     list_init(&sv->blocked_own);
@@ -105,8 +105,8 @@ void service_flush(struct service *sv)
     if (sv->term == TERM_ENDS)
         term_clear(sv);
     redirects_tick(sv);
-    if (!list_empty(&sv->lookouts))
-        lookouts_tick(sv);
+    if (!list_empty(&sv->leader_watches))
+        leader_watches_tick(sv);
     streams_flush(sv);
 }
 
@@ -136,8 +136,8 @@ void service_end_step(struct service *sv)
         out->wake_at_ns = ns_min(out->wake_at_ns, status_lease_round_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, redirects_wake_at(sv));
-    if (!list_empty(&sv->lookouts))
-        out->wake_at_ns = ns_min(out->wake_at_ns, lookouts_wake_at(sv));
+    if (!list_empty(&sv->leader_watches))
+        out->wake_at_ns = ns_min(out->wake_at_ns, leader_watches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, zookeeper_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&sv->queue));
     if (budget_end_step(&sv->budget))

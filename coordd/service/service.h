@@ -109,12 +109,12 @@ struct service {
 
     struct avl streams;
     struct list dirty;
-    struct list torn, whole;  /* streams that wait for the rest of a revision, and that got it */
-    struct list waiting;      /* of struct client_stream */
-    struct list waiting_todo; /* those that are to be looked at */
-    struct list redirects;    /* likewise, in the order in which they came */
-    struct list lookouts;     /* likewise */
-    struct list renewals;     /* likewise: their KeepAlive or cache lease waits for the lease */
+    struct list torn, whole;    /* streams that wait for the rest of a revision, and that got it */
+    struct list waiting;        /* of struct client_stream */
+    struct list waiting_todo;   /* those that are to be looked at */
+    struct list redirects;      /* likewise, in the order in which they came */
+    struct list leader_watches; /* likewise */
+    struct list renewals;       /* likewise: their KeepAlive or cache lease waits for the lease */
     struct deferred_look looked;
     size_t deferred_bytes; /* of all that is deferred, and what it takes to keep it */
     struct caches caches;

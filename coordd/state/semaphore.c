@@ -77,7 +77,7 @@ enum err semaphore_authorize(struct step *step, const Coord__V1__Acquire *c)
 
 /* ---- which permits are taken ---- */
 
-struct survey {
+struct permit_usage {
     uint32_t limit;
     uint32_t other_limit; /* of a permit that is taken; 0: none */
     bool crowded;         /* SEMAPHORE_LOOKS_MAX did not suffice */
@@ -85,12 +85,13 @@ struct survey {
 };
 
 /* A permit that is held, delayed or waited for has a lock. */
-static void survey_take(struct survey *v, const struct state *s, const char *gate, uint32_t limit)
+static void survey_take(struct permit_usage *v, const struct state *s, const char *gate,
+                        uint32_t limit)
 {
     char buffer[PATH_BYTES];
     struct slice stem = stem_of(gate, buffer);
     uint32_t looks = 0;
-    *v = (struct survey){.limit = limit};
+    *v = (struct permit_usage){.limit = limit};
     for (const struct lock *l = lock_at_least(s, stem);
          l != NULL && !v->crowded && begins_with(lock_path(l), stem); l = lock_next_in_tree(l)) {
         struct permit permit = permit_at(lock_path(l), stem);
@@ -103,7 +104,7 @@ static void survey_take(struct survey *v, const struct state *s, const char *gat
 }
 
 /* 0: none. */
-static uint32_t first_free(const struct survey *v)
+static uint32_t first_free(const struct permit_usage *v)
 {
     const bool *found = memchr(v->taken, false, v->limit);
     return found == NULL ? 0 : (uint32_t)(found - v->taken) + 1;
@@ -116,7 +117,7 @@ static struct claim *first_applicant(const struct lock *gate)
 
 bool semaphore_is_full(const struct state *s, const struct lock *gate)
 {
-    struct survey v;
+    struct permit_usage v;
     survey_take(&v, s, gate->path, first_applicant(gate)->permits);
     return v.crowded || first_free(&v) == 0;
 }
@@ -129,7 +130,7 @@ static enum err refuse(struct step *step, enum err e, const char *why)
 }
 
 /* Writes the path of the permit that is next. ERR_LOCK_HELD: none is free. */
-static enum err choose(struct step *step, const struct survey *v, const char *gate,
+static enum err choose(struct step *step, const struct permit_usage *v, const char *gate,
                        char path[PATH_BYTES])
 {
     char why[WHY_BYTES];
@@ -156,7 +157,7 @@ static enum err choose(struct step *step, const struct survey *v, const char *ga
 enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c, const struct node *node)
 {
     char path[PATH_BYTES], why[WHY_BYTES];
-    struct survey v;
+    struct permit_usage v;
     survey_take(&v, step->state, c->path, c->permits);
     enum err e = choose(step, &v, c->path, path);
     if (e != ERR_OK || node == NULL || node->lock == NULL)
@@ -187,7 +188,7 @@ static void grant(struct step *step, struct claim *applicant, const char *path)
 static void admit_at(struct step *step, struct lock *gate)
 {
     uint32_t before = gate->applicants_count;
-    struct survey v = {.limit = 0};
+    struct permit_usage v = {.limit = 0};
     while (lock_is_headed(gate)) {
         char path[PATH_BYTES];
         struct claim *first = first_applicant(gate);

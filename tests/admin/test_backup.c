@@ -37,26 +37,26 @@ static void put_record(void *chunk, struct slice key, struct slice value)
     chunk_put(chunk, key, value);
 }
 
-enum flaw { NO_FLAW, WRONG_HASH, WRONG_REVISION, NO_RECORDS, QUARANTINED, LATER_LEVEL, FLAWS };
+enum error { NO_ERROR, WRONG_HASH, WRONG_REVISION, NO_RECORDS, QUARANTINED, LATER_LEVEL, ERRORS };
 
-/* All checksums of the file are right, whatever the flaw. */
-static void write_backup(enum flaw flaw)
+/* All checksums of the file are right, whatever the error. */
+static void write_backup(enum error error)
 {
     struct state *state = state_new(OWN.cell);
     struct checkpoint_about about = {
-        .slot = 5, .encoding = STATE_ENCODING, .wrong_at = flaw == QUARANTINED};
+        .slot = 5, .encoding = STATE_ENCODING, .wrong_at = error == QUARANTINED};
     struct buffer chunk = BUFFER_INIT;
     state_hash(state, about.hash);
-    about.hash[1] += flaw == WRONG_HASH;
-    if (flaw != NO_RECORDS)
+    about.hash[1] += error == WRONG_HASH;
+    if (error != NO_RECORDS)
         state_records(state, put_record, &chunk);
     struct blob *metadata = checkpoint_write_about(&about);
     struct backup_info info = {.cell = {1},
                                .name = "prod",
-                               .level = flaw == LATER_LEVEL ? LEVEL_LATEST + 1 : LEVEL_LATEST,
+                               .level = error == LATER_LEVEL ? LEVEL_LATEST + 1 : LEVEL_LATEST,
                                .epoch = 1,
                                .slot = 5,
-                               .revision = state_revision(state) + (flaw == WRONG_REVISION),
+                               .revision = state_revision(state) + (error == WRONG_REVISION),
                                .about = blob_slice(metadata)};
     struct backup_writer *w = backup_writer_new(folder.partial, why);
     CU_ASSERT_PTR_NOT_NULL_FATAL(w);
@@ -80,7 +80,7 @@ static void test_backup__a_flipped_bit_in_any_byte_and_a_cut_are_detected(void)
 {
     off_t at = 0;
     begin();
-    write_backup(NO_FLAW);
+    write_backup(NO_ERROR);
     int fd = open(folder.partial, O_RDWR);
     for (uint8_t byte; pread(fd, &byte, 1, at) == 1; at++) {
         uint8_t flipped = (uint8_t)(byte ^ 1u << at % 8);
@@ -100,12 +100,12 @@ static void test_backup__a_flipped_bit_in_any_byte_and_a_cut_are_detected(void)
 
 static void test_backup__verify_checks_the_state_behind_right_checksums(void)
 {
-    for (enum flaw flaw = NO_FLAW; flaw < FLAWS; flaw++) {
+    for (enum error error = NO_ERROR; error < ERRORS; error++) {
         begin();
-        write_backup(flaw);
+        write_backup(error);
         CU_ASSERT_EQUAL(try_open(), STORE_OK);
         CU_ASSERT_EQUAL(verify_run(folder.partial, false),
-                        flaw == NO_FLAW ? 0 : COORDD_EXIT_CORRUPT);
+                        error == NO_ERROR ? 0 : COORDD_EXIT_CORRUPT);
         end();
     }
 }

@@ -3,8 +3,8 @@
 #include "tests/byzantine/script.h"
 
 /* A body with one input, and a receipt of each of `members`. */
-static struct blob *vouched(const struct keys *keys, uint32_t members, uint64_t value,
-                            uint64_t wall_ms)
+static struct blob *attested(const struct keys *keys, uint32_t members, uint64_t value,
+                             uint64_t wall_ms)
 {
     struct blob *input = keys_body(value), *bytes;
     struct slice inputs[] = {blob_slice(input)};
@@ -46,12 +46,12 @@ static void test_inputs__a_block_needs_enough_witnesses_and_is_no_older_than_the
 {
     struct world *w = script_open_witnessed(0);
 
-    CU_ASSERT_TRUE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 1, 50), 50));
-    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 1, 50), 49));
-    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2, 1, 50), 50));
-    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, M0 | M2 | M4, 8, 50), 50));
-    CU_ASSERT_TRUE(is_valid(w, vouched(w->keys, BFT_ALL & ~M1, 8, 50), 50));
-    CU_ASSERT_FALSE(is_valid(w, vouched(w->keys, BFT_ALL, 0, 50), 50));
+    CU_ASSERT_TRUE(is_valid(w, attested(w->keys, M0 | M2 | M4, 1, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, attested(w->keys, M0 | M2 | M4, 1, 50), 49));
+    CU_ASSERT_FALSE(is_valid(w, attested(w->keys, M0 | M2, 1, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, attested(w->keys, M0 | M2 | M4, 8, 50), 50));
+    CU_ASSERT_TRUE(is_valid(w, attested(w->keys, BFT_ALL & ~M1, 8, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, attested(w->keys, BFT_ALL, 0, 50), 50));
     script_end(w);
 }
 
@@ -64,7 +64,7 @@ static void test_inputs__a_witness_of_an_earlier_term_counts_for_nothing(void)
         keys_init(&old[m], m);
         keys_begin_key_set(&old[m], &(struct bft_origin){.epoch = 1, .key_set = 0});
     }
-    CU_ASSERT_FALSE(is_valid(w, vouched(old, BFT_ALL, 1, 50), 50));
+    CU_ASSERT_FALSE(is_valid(w, attested(old, BFT_ALL, 1, 50), 50));
     script_end(w);
 }
 
@@ -117,10 +117,10 @@ static void test_inputs__a_witness_from_the_future_raises_the_block_time_or_is_i
     uint64_t wall_ms = (uint64_t)world_wall_ms(w);
 
     submit(w, M1 | M2, 1);
-    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS + 100));
+    hand(w, 4, BFT_ALL, attested(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS + 100));
     world_run(w, 40);
     CU_ASSERT_EQUAL(appliers(w, 1), 0);
-    hand(w, 4, BFT_ALL, vouched(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS - 100));
+    hand(w, 4, BFT_ALL, attested(w->keys, M4, 1, wall_ms + RECEIPT_AHEAD_MS - 100));
     world_run(w, 40);
     CU_ASSERT_EQUAL_FATAL(appliers(w, 1), BFT_ALL);
     CU_ASSERT_EQUAL(w->applied[2]->block.time_ms, wall_ms + RECEIPT_AHEAD_MS - 100);
@@ -167,11 +167,11 @@ static void test_inputs__a_flood_of_witnesses_displaces_only_the_liars_own(void)
 {
     struct world *w = script_open_witnessed(M4);
 
-    hand(w, 4, M1, vouched(w->keys, M4, 1, 0)); /* the liar names it first */
+    hand(w, 4, M1, attested(w->keys, M4, 1, 0)); /* the liar names it first */
     submit(w, M0, 1);
     world_run(w, 5);
     for (uint64_t value = NOISE; value < NOISE + INPUTS_HELD_MAX + 100; value++)
-        hand(w, 4, M1, vouched(w->keys, M4, value, 0));
+        hand(w, 4, M1, attested(w->keys, M4, value, 0));
     CU_ASSERT_EQUAL(inputs_count(w->nodes[1].inputs), INPUTS_HELD_MAX + 1);
     submit(w, M1, 1);
     world_run(w, 10);
@@ -326,7 +326,7 @@ static void test_inputs__a_liar_cannot_keep_the_offers_of_two_members_apart(void
 static void test_inputs__only_the_leaders_own_witness_needs_no_signature(void)
 {
     struct world *w = script_open_witnessed(0);
-    struct blob *genuine = vouched(w->keys, M0 | M1 | M2, 1, 50);
+    struct blob *genuine = attested(w->keys, M0 | M1 | M2, 1, 50);
     struct bft_block block = {.time_ms = 50};
     struct body b;
 

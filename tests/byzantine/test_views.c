@@ -250,24 +250,24 @@ static void test_views__a_chosen_tail_must_be_present_valid_and_timely(void)
 {
     enum { SOUND, NO_BODY, INVALID, TOO_FAR_AHEAD };
 
-    for (int flaw = SOUND; flaw <= TOO_FAR_AHEAD; flaw++) {
+    for (int error = SOUND; error <= TOO_FAR_AHEAD; error++) {
         struct bft_message m;
         struct world *w = gather_changes(&m);
         struct bft_change *c = &m.new_view.changes[m.new_view.changes_count++];
 
         w->plan.liars |= M1; /* the old leader helps */
         *c = (struct bft_change){.member = 2, .view = 2, .high = m.new_view.changes[0].high};
-        c->tail[c->tail_count++] = block_behind(w, &c->high.ref, 1, flaw == INVALID ? 0 : 7);
-        c->tail[0].time_ms += BFT_TAIL_AHEAD_MS + (flaw == TOO_FAR_AHEAD ? 100 : 0) - 50;
+        c->tail[c->tail_count++] = block_behind(w, &c->high.ref, 1, error == INVALID ? 0 : 7);
+        c->tail[0].time_ms += BFT_TAIL_AHEAD_MS + (error == TOO_FAR_AHEAD ? 100 : 0) - 50;
         bft_block_sign(&w->keys[1].key_set, &c->tail[0]);
         bft_change_sign(&w->keys[2].key_set, c);
-        if (flaw == NO_BODY) {
+        if (error == NO_BODY) {
             blob_unref(c->tail[0].body);
             c->tail[0].body = NULL;
         }
         blob_unref(m.new_view.opening.body);
         m.new_view.opening = block_behind(w, &c->tail[0].ref, 2, 0);
-        CU_ASSERT_EQUAL(gets_a_vote(w, &m), flaw == SOUND);
+        CU_ASSERT_EQUAL(gets_a_vote(w, &m), error == SOUND);
         bft_message_release(&m);
         script_end(w);
     }

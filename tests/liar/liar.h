@@ -114,7 +114,7 @@ void liar_forge(struct liar *l);
 void liar_hear_client(struct liar *l);
 void twin_step(struct liar *l);
 
-/* A body with an input that only the liar has vouched for. */
+/* A body with an input that only the liar has attested to. */
 struct blob *liar_forged_body(struct liar *l);
 /* A client has shown that this session lives. */
 void liar_end_lease(struct liar *l, uint64_t session);

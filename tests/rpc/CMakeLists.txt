@@ -6,7 +6,7 @@ target_link_libraries(coord_rpc_bench
 
 # They carry gRPC as coordd does: with small read buffers, and without Abseil's deadlock detection.
 # On Debian 13 that detection can change errno after a connect, and gRPC then fails the client.
-foreach(module byzantine_names cells door tls stream slow_readers links members_first server health)
+foreach(module byzantine_names cells listener tls stream slow_readers links members_first server health)
     coord_test(test_${module} LIBS coord_rpc_bench)
     coord_carry_grpc(rpc-test_${module})
 endforeach()

@@ -8,7 +8,7 @@
 
 static const struct tls_members paxos, byzantine = {.byzantine = true};
 
-/* The principal, or the flaw. */
+/* The principal, or the error. */
 static const char *name_in(const struct tls_members *cell, struct cert_spec spec)
 {
     static char name[TLS_NAME_BYTES];
@@ -16,9 +16,9 @@ static const char *name_in(const struct tls_members *cell, struct cert_spec spec
     FILE *file = fopen("somebody/cert.pem", "re");
     X509 *cert = file == NULL ? NULL : PEM_read_X509(file, NULL, NULL, NULL);
     CHECK(cert != NULL && fclose(file) == 0);
-    const char *flaw = tls_principal_of(cell, cert, name);
+    const char *error = tls_principal_of(cell, cert, name);
     X509_free(cert);
-    return flaw != NULL ? flaw : name;
+    return error != NULL ? error : name;
 }
 
 static void test_names__an_operator_exists_only_in_a_byzantine_cell(void)

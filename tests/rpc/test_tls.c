@@ -18,7 +18,7 @@
 static const struct port_options defaults;
 
 /* "" if the folder is usable. */
-static const char *flaw_of(const char *folder, const char *names, uint32_t id)
+static const char *error_of(const char *folder, const char *names, uint32_t id)
 {
     static char why[TLS_WHY_BYTES];
     struct tls_members members;
@@ -31,21 +31,21 @@ static const char *flaw_of(const char *folder, const char *names, uint32_t id)
 static void test_tls__unusable_files_are_named(void)
 {
     struct secure *s = secure_new();
-    CU_ASSERT(strstr(flaw_of("none", "", 1), "none/ca.pem: No such file") != NULL);
-    CU_ASSERT(strstr(flaw_of("member-2", "", 3), "lacks the DNS name coord-member-3") != NULL);
+    CU_ASSERT(strstr(error_of("none", "", 1), "none/ca.pem: No such file") != NULL);
+    CU_ASSERT(strstr(error_of("member-2", "", 3), "lacks the DNS name coord-member-3") != NULL);
     secure_issue("ca", "m", (struct cert_spec){.member = 1, .not_after = time(NULL) - 60});
-    CU_ASSERT(strstr(flaw_of("m", "", 1), "cert.pem: the certificate has expired") != NULL);
+    CU_ASSERT(strstr(error_of("m", "", 1), "cert.pem: the certificate has expired") != NULL);
     secure_issue("ca", "m", (struct cert_spec){.common_name = "m", .dns = {"coord-member-1"}});
-    CU_ASSERT(strstr(flaw_of("m", "", 1), "serverAuth") != NULL);
+    CU_ASSERT(strstr(error_of("m", "", 1), "serverAuth") != NULL);
     secure_issue("ca", "m", (struct cert_spec){.member = 1});
     secure_revoke("m/cert.pem", "m/crl.pem");
-    CU_ASSERT(strstr(flaw_of("m", "", 1), "revoked") != NULL);
+    CU_ASSERT(strstr(error_of("m", "", 1), "revoked") != NULL);
     secure_issue("other-ca", "m", (struct cert_spec){.member = 1});
-    CU_ASSERT_STRING_EQUAL(flaw_of("m", "", 1), ""); /* the list may be an intermediate CA's */
+    CU_ASSERT_STRING_EQUAL(error_of("m", "", 1), ""); /* the list may be an intermediate CA's */
     CHECK(chmod("m/key.pem", 0604) == 0);
-    CU_ASSERT(strstr(flaw_of("m", "", 1), "chmod 600") != NULL);
+    CU_ASSERT(strstr(error_of("m", "", 1), "chmod 600") != NULL);
     CHECK(unlink("m/key.pem") == 0 && mkfifo("m/key.pem", 0600) == 0);
-    CU_ASSERT(strstr(flaw_of("m", "", 1), "not a regular file") != NULL);
+    CU_ASSERT(strstr(error_of("m", "", 1), "not a regular file") != NULL);
     secure_free(s);
 }
 
@@ -58,11 +58,11 @@ static void test_tls__own_names_replace_the_default_ones(void)
                  (struct cert_spec){.common_name = "c.example",
                                     .dns = {"*.example", "a.example"},
                                     .server = true});
-    CU_ASSERT_STRING_EQUAL(flaw_of("m", "1=a.example, 6 = A.example,", 6), "");
-    CU_ASSERT(strstr(flaw_of("m", "1=c.example", 1), "lacks the DNS name c.example") != NULL);
-    CU_ASSERT(strstr(flaw_of("member-2", "1=a.example", 2), "does not list") != NULL);
+    CU_ASSERT_STRING_EQUAL(error_of("m", "1=a.example, 6 = A.example,", 6), "");
+    CU_ASSERT(strstr(error_of("m", "1=c.example", 1), "lacks the DNS name c.example") != NULL);
+    CU_ASSERT(strstr(error_of("member-2", "1=a.example", 2), "does not list") != NULL);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        CU_ASSERT(strstr(flaw_of("m", wrong[i], 1), "tls_members: ") != NULL);
+        CU_ASSERT(strstr(error_of("m", wrong[i], 1), "tls_members: ") != NULL);
     secure_free(s);
 }
 

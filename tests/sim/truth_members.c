@@ -63,7 +63,7 @@ bool truth_is_settled(const struct truth *t)
 /* ---- chosen lists ---- */
 
 /* T13 and T14. NULL if `next` may follow the list in force. */
-static const char *flaw_of(const struct truth *t, const struct cell_config *next)
+static const char *error_of(const struct truth *t, const struct cell_config *next)
 {
     bool other_voters = voters_of(next) != voters_of(&t->list);
     if (next->configuration != t->list.configuration + other_voters)
@@ -121,10 +121,10 @@ void truth_take_list(struct truth *t, const struct log_entry *entry)
     bool readable = cell_decode(blob_slice(entry->value), &next);
     if (readable && next.version != t->list.version + 1)
         return; /* it builds on another list, and is void */
-    const char *flaw = readable ? flaw_of(t, &next) : "is malformed";
-    if (flaw != NULL) {
+    const char *error = readable ? error_of(t, &next) : "is malformed";
+    if (error != NULL) {
         journal_fail(t->journal, VERDICT_SAFETY, "the list in slot %" PRIu64 " %s", entry->slot,
-                     flaw);
+                     error);
         return;
     }
     bool other_voters = next.configuration != t->list.configuration;

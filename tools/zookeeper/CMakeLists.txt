@@ -1,6 +1,6 @@
 # coord-zookeeper: the relay for ZooKeeper's clients, and the commands that make its trees.
 add_executable(coord-zookeeper
-    auth.c cell.c connection.c door.c import.c init.c leader.c main.c monitor.c options.c
+    auth.c cell.c connection.c listener.c import.c init.c leader.c main.c monitor.c options.c
     passwords.c security.c serve.c socket.c source.c
     survey.c uplink.c words.c)
 target_link_libraries(coord-zookeeper PRIVATE

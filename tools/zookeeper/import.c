@@ -22,7 +22,7 @@ struct import {
     const struct options *o;
     coord_client *client;
     struct source_server source;
-    struct survey survey;
+    struct tree_survey survey;
     int status; /* of a failure at the cell, which was printed */
     uint64_t data_bytes;
 
@@ -142,25 +142,26 @@ static Coord__V1__ZooKeeperNode *node_of(struct import *im, const struct znode *
 static bool copy_node(struct import *im, const struct znode *z)
 {
     Coord__V1__ZooKeeperNode *node = node_of(im, z);
-    uint64_t flaws_before = im->survey.flaws_count;
+    uint64_t problems_before = im->survey.problems_count;
     for (int part = 0; part < 2; part++) { /* as copy_all has asked */
         struct reader body;
         int32_t error;
         if (!source_answer(&im->source, &error, &body))
             return false;
-        if (im->survey.flaws_count > flaws_before)
+        if (im->survey.problems_count > problems_before)
             break;
-        const char *flaw = error != 0 ? NULL : (part == 0 ? read_data : read_acl)(im, &body, node);
+        const char *problem =
+            error != 0 ? NULL : (part == 0 ? read_data : read_acl)(im, &body, node);
         if (body.failed)
             return source_fail(&im->source, EXIT_REFUSED, "%s: the reply is cut off", z->path);
         if (error != 0)
-            survey_note_flaw(&im->survey, z->path, error);
-        else if (flaw != NULL)
-            survey_refuse(&im->survey, z->path, flaw);
+            survey_note_problem(&im->survey, z->path, error);
+        else if (problem != NULL)
+            survey_refuse(&im->survey, z->path, problem);
     }
-    if (im->survey.flaws_count == 0)
+    if (im->survey.problems_count == 0)
         im->batch[im->batch_count++] = node;
-    else /* only the other flaws are still of interest */
+    else /* only the other problems are still of interest */
         arena_reset(&im->arena);
     return true;
 }
@@ -169,7 +170,7 @@ static bool copy_node(struct import *im, const struct znode *z)
 
 static bool copy_all(struct import *im)
 {
-    struct survey *v = &im->survey;
+    struct tree_survey *v = &im->survey;
     bool good = true;
     progress_begin(&v->progress, "import", PROGRESS_RECORDS);
     for (size_t done = 0, asked = 0; good && done < v->count; done++) {
@@ -179,12 +180,12 @@ static bool copy_all(struct import *im)
         }
         good = copy_node(im, &v->nodes[done]);
         bool is_full = im->batch_count == BATCH_NODES_MAX || im->batch_bytes >= BATCH_BYTES;
-        if (good && v->flaws_count == 0 && (is_full || done + 1 == v->count))
+        if (good && v->problems_count == 0 && (is_full || done + 1 == v->count))
             good = succeeds(im, write_batch(im, false));
         progress_update(&v->progress, done + 1, v->count);
     }
     progress_end(&v->progress);
-    return good && v->flaws_count == 0;
+    return good && v->problems_count == 0;
 }
 
 static int explain(const struct import *im)
@@ -194,7 +195,7 @@ static int explain(const struct import *im)
     if (im->status != 0)
         return im->status;
     return complain(EXIT_REFUSED, "%" PRIu64 " of the nodes cannot be imported",
-                    im->survey.flaws_count);
+                    im->survey.problems_count);
 }
 
 /* Before the source is listed, which may take long. */

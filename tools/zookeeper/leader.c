@@ -38,13 +38,13 @@ void leader_explain(struct relay *r, const char *why)
     LOG_WARNING("not_serving", log_text("root", r->options->root), log_text("text", why));
 }
 
-struct census {
+struct uplink_summary {
     bool opening, suspect; /* of any uplink */
 };
 
-static struct census take_census(const struct relay *r)
+static struct uplink_summary summarize_uplinks(const struct relay *r)
 {
-    struct census all = {false, false};
+    struct uplink_summary all = {false, false};
     for (const struct list *at = r->uplinks.next; at != &r->uplinks; at = at->next) {
         const struct uplink *u = container_of(at, struct uplink, link);
         all.opening |= !u->begun;
@@ -75,7 +75,7 @@ static void follow(struct relay *r, const char *address, uint32_t member)
         else if (u->is_suspect && has_other_way(u))
             uplink_drop(u, "the connection is silent, and the leader answers on another");
     }
-    struct census all = take_census(r);
+    struct uplink_summary all = summarize_uplinks(r);
     struct conn *server = conn_get(r->client, address);
     if (server == NULL || !lacks_uplink(r) || all.opening || all.suspect)
         return;
@@ -154,7 +154,7 @@ static void ask(struct relay *r, int64_t now)
 void leader_settle(struct relay *r)
 {
     struct search *s = &r->search;
-    struct census all = take_census(r);
+    struct uplink_summary all = summarize_uplinks(r);
     r->counters.has_leader = uplink_any(r) != NULL;
     if (!all.suspect && !lacks_uplink(r)) {
         s->since_ns = s->next_ns = 0;

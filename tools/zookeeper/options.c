@@ -104,7 +104,7 @@ static bool is_root(const char *path)
            strncmp(path, "/ls/", strlen("/ls/")) != 0;
 }
 
-static const char *flaw_of_serve(const struct options *o)
+static const char *problem_of_serve(const struct options *o)
 {
     if (!is_address(o->listen))
         return "--listen: expected HOST:PORT, such as 127.0.0.1:2181";
@@ -129,7 +129,7 @@ static const char *flaw_of_serve(const struct options *o)
     return o->client_tls[0] == '\0' ? "--client-auth needs --client-tls" : NULL;
 }
 
-static const char *flaw_of(enum command command, const struct options *o)
+static const char *problem_of(enum command command, const struct options *o)
 {
     const char *variable = getenv("COORD_ENDPOINTS");
     if (command == COMMAND_IMPORT && !is_address(o->source))
@@ -144,7 +144,7 @@ static const char *flaw_of(enum command command, const struct options *o)
         return "expected the tree as a path inside the cell and below its root, such as /zk";
     if (o->endpoints[0] == '\0' && (variable == NULL || variable[0] == '\0'))
         return "no endpoints: give --endpoints, or set COORD_ENDPOINTS";
-    return command == COMMAND_SERVE ? flaw_of_serve(o) : NULL;
+    return command == COMMAND_SERVE ? problem_of_serve(o) : NULL;
 }
 
 /* As in a client's connect string. */
@@ -178,8 +178,8 @@ bool options_read(enum command command, int argc, char **argv, struct options *r
          settings_take_arguments(settings, count, argc, argv, why) != ERR_OK))
         return false;
     split_chroot(ret);
-    const char *flaw = flaw_of(command, ret);
-    if (flaw != NULL)
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", flaw);
-    return flaw == NULL;
+    const char *problem = problem_of(command, ret);
+    if (problem != NULL)
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s", problem);
+    return problem == NULL;
 }

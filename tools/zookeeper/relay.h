@@ -94,7 +94,7 @@ struct search {
     int64_t logged_ns;
 };
 
-struct door {
+struct listening_socket {
     struct relay *relay;
     struct source source;
     struct timer timer; /* ends a pause */
@@ -114,7 +114,7 @@ struct relay {
     uint32_t warnings_count; /* about connections, in this second */
 
     struct listeners listeners;
-    struct door doors[LISTENERS_MAX];
+    struct listening_socket sockets[LISTENERS_MAX];
     struct list connections, due;
     struct list newcomers, held, asking; /* by phase, the oldest first */
 
@@ -127,11 +127,11 @@ struct relay {
     Coord__V1__ZooKeeperFigures figures; /* the latest */
 };
 
-/* ---- accepting (door.c) ---- */
+/* ---- accepting (listener.c) ---- */
 
-/* Polls relay.listeners. Returns 0 or an errno value; either way doors_close follows. */
-int doors_open(struct relay *r);
-void doors_close(struct relay *r);
+/* Polls relay.listeners. Returns 0 or an errno value; either way listening_close follows. */
+int listening_open(struct relay *r);
+void listening_close(struct relay *r);
 
 /* ---- connections (connection.c) ---- */
 

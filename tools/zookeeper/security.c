@@ -45,14 +45,14 @@ static void release(struct security *s)
 static bool clients_can_accept(const struct security *s, char *why)
 {
     X509 *own = SSL_CTX_get0_certificate(s->context);
-    const char *flaw = X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1
-                           ? "is not a server's: it needs the key usage serverAuth"
-                       : X509_cmp_current_time(X509_get0_notAfter(own)) < 0 ? "has expired"
-                                                                            : NULL;
-    if (flaw != NULL)
+    const char *problem = X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1
+                              ? "is not a server's: it needs the key usage serverAuth"
+                          : X509_cmp_current_time(X509_get0_notAfter(own)) < 0 ? "has expired"
+                                                                               : NULL;
+    if (problem != NULL)
         (void)snprintf(why, SECURITY_WHY_BYTES, "%.240s/cert.pem: the certificate %s", s->dir,
-                       flaw);
-    return flaw == NULL;
+                       problem);
+    return problem == NULL;
 }
 
 static bool load(struct security *s, char *why)

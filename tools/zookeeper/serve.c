@@ -156,7 +156,7 @@ static int serve(struct relay *r)
     r->poller = &r->client->engine->poller;
     int error = poll_signals(r);
     if (error == 0)
-        error = doors_open(r);
+        error = listening_open(r);
     int status = error == 0 ? 0 : EXIT_REFUSED;
     if (error != 0)
         LOG_ERROR("start", log_text("text", strerror(error)));
@@ -171,7 +171,7 @@ static int serve(struct relay *r)
         notify_manager("STOPPING=1");
         LOG_INFO("stopped", log_number("accepted", r->counters.accepted_count));
     }
-    doors_close(r);
+    listening_close(r);
     poller_remove(r->poller, &r->signals);
     (void)close(r->signals.fd);
     return status;

@@ -40,14 +40,14 @@ bool znode_stat_equal(const struct znode_stat *a, const struct znode_stat *b)
 const char survey_unreadable[] =
     "no right to read it and its whole ACL; see --digest-file, --sasl-file and --kerberos";
 
-void survey_refuse(struct survey *v, const char *path, const char *why)
+void survey_refuse(struct tree_survey *v, const char *path, const char *why)
 {
-    v->flaws_count++;
+    v->problems_count++;
     progress_end(&v->progress);
     (void)complain(0, "%s: %s", path, why);
 }
 
-void survey_note_flaw(struct survey *v, const char *path, int32_t error)
+void survey_note_problem(struct tree_survey *v, const char *path, int32_t error)
 {
     char other[64];
     (void)snprintf(other, sizeof other, "ZooKeeper answers with error %d", (int)error);
@@ -58,7 +58,7 @@ void survey_note_flaw(struct survey *v, const char *path, int32_t error)
 }
 
 /* Takes the path. */
-static void add(struct survey *v, char *path)
+static void add(struct tree_survey *v, char *path)
 {
     if (v->count == v->capacity) {
         v->capacity = 2 * v->capacity + 64;
@@ -75,37 +75,38 @@ static size_t levels_of(const char *path)
     return count;
 }
 
-const char *survey_path_in_tree(const struct survey *v, const char *path)
+const char *survey_path_in_tree(const struct tree_survey *v, const char *path)
 {
     return path[v->chroot_bytes] != '\0' ? path + v->chroot_bytes : "/";
 }
 
-static void add_child(struct survey *v, const char *parent, struct slice name, const char *root)
+static void add_child(struct tree_survey *v, const char *parent, struct slice name,
+                      const char *root)
 {
     char *path;
-    const char *flaw = NULL;
+    const char *problem = NULL;
     CHECK(asprintf(&path, "%s/%.*s", parent[1] != '\0' ? parent : "", (int)name.length,
                    name.length > 0 ? (const char *)name.data : "") > 0);
     const char *in_tree = survey_path_in_tree(v, path);
     if (name.length == 0 || !utf8_is_text(name.data, name.length) ||
         memchr(name.data, '/', name.length) != NULL)
-        flaw = "its name is invalid";
+        problem = "its name is invalid";
     else if (strlen(root) + strlen(in_tree) > STATE_PATH_BYTES_HARD)
-        flaw = "with the tree's root, its path is longer than 16,000 bytes";
+        problem = "with the tree's root, its path is longer than 16,000 bytes";
     else if (levels_of(root) + levels_of(in_tree) > ZK_PATH_LEVELS_MAX)
-        flaw = "with the tree's root, its path has more than 256 levels";
+        problem = "with the tree's root, its path has more than 256 levels";
     else if (v->chroot_bytes > 0 && strcmp(in_tree, "/zookeeper") == 0)
-        flaw = "every tree has a /zookeeper of its own; import without the chroot";
-    if (flaw != NULL)
-        survey_refuse(v, path, flaw);
-    if (flaw == NULL && strcmp(path, "/zookeeper") != 0)
+        problem = "every tree has a /zookeeper of its own; import without the chroot";
+    if (problem != NULL)
+        survey_refuse(v, path, problem);
+    if (problem == NULL && strcmp(path, "/zookeeper") != 0)
         add(v, path);
     else
         free(path);
 }
 
 /* `root` is NULL if the node is known. */
-static bool take_listing(struct survey *v, struct source_server *s, size_t i, const char *root)
+static bool take_listing(struct tree_survey *v, struct source_server *s, size_t i, const char *root)
 {
     struct reader body;
     int32_t error;
@@ -117,7 +118,7 @@ static bool take_listing(struct survey *v, struct source_server *s, size_t i, co
     if (error == SOURCE_NO_NODE && i == 0)
         return source_fail(s, EXIT_REFUSED, "it has no node %s", v->nodes[0].path);
     if (error != 0) {
-        survey_note_flaw(v, v->nodes[i].path, error);
+        survey_note_problem(v, v->nodes[i].path, error);
         return true;
     }
     for (int32_t left = jute_int(&body); left > 0 && !body.failed; left--) {
@@ -133,12 +134,12 @@ static bool take_listing(struct survey *v, struct source_server *s, size_t i, co
     if (root != NULL)
         v->nodes[i].stat = stat;
     else if (!znode_stat_equal(&stat, &v->nodes[i].stat))
-        survey_note_flaw(v, v->nodes[i].path, 0);
+        survey_note_problem(v, v->nodes[i].path, 0);
     return true;
 }
 
 /* The server may be a follower, so it first catches up with its leader. */
-static bool walk(struct survey *v, struct source_server *s, const char *root)
+static bool walk(struct tree_survey *v, struct source_server *s, const char *root)
 {
     struct reader body;
     int32_t error;
@@ -154,7 +155,7 @@ static bool walk(struct survey *v, struct source_server *s, const char *root)
         progress_update(&v->progress, done + 1, root != NULL ? 0 : v->count);
     }
     progress_end(&v->progress);
-    return good && v->flaws_count == 0;
+    return good && v->problems_count == 0;
 }
 
 /* The nodes of one `multi` have the same czxid. A parent's path sorts before its children's. */
@@ -166,7 +167,8 @@ static int by_creation(const void *left, const void *right)
     return strcmp(a->path, b->path);
 }
 
-bool survey_take(struct survey *v, struct source_server *s, const char *chroot, const char *root)
+bool survey_take(struct tree_survey *v, struct source_server *s, const char *chroot,
+                 const char *root)
 {
     size_t kept = 0;
     v->chroot_bytes = strlen(chroot);
@@ -185,12 +187,12 @@ bool survey_take(struct survey *v, struct source_server *s, const char *chroot, 
     return true;
 }
 
-bool survey_verify(struct survey *v, struct source_server *s)
+bool survey_verify(struct tree_survey *v, struct source_server *s)
 {
     return walk(v, s, NULL);
 }
 
-void survey_release(struct survey *v)
+void survey_release(struct tree_survey *v)
 {
     for (size_t i = 0; i < v->count; i++)
         free(v->nodes[i].path);

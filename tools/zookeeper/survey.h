@@ -20,27 +20,28 @@ struct znode {
 };
 
 /* A zeroed one is empty. */
-struct survey {
+struct tree_survey {
     struct znode *nodes; /* owned; by czxid, and a parent before its children */
     size_t count, capacity;
     size_t chroot_bytes;       /* with which every path begins */
     uint64_t ephemerals_count; /* which are not in `nodes` */
-    uint64_t flaws_count;      /* nodes that cannot be imported; each was named on stderr */
+    uint64_t problems_count;   /* nodes that cannot be imported; each was named on stderr */
     struct progress progress;  /* of the pass over the nodes that is under way */
 };
 
 /* Lists the nodes at and below `chroot`, or with "" all. `root`: the tree that the paths must fit
- * into. False if the server fails or a node has a flaw. */
-bool survey_take(struct survey *v, struct source_server *s, const char *chroot, const char *root);
+ * into. False if the server fails or a node has a problem. */
+bool survey_take(struct tree_survey *v, struct source_server *s, const char *chroot,
+                 const char *root);
 /* Without the chroot. Borrows from `path`. */
-const char *survey_path_in_tree(const struct survey *v, const char *path);
+const char *survey_path_in_tree(const struct tree_survey *v, const char *path);
 /* Reads every Stat again. False if the server fails, or one has changed. */
-bool survey_verify(struct survey *v, struct source_server *s);
+bool survey_verify(struct tree_survey *v, struct source_server *s);
 /* Names a node that cannot be imported. */
-void survey_refuse(struct survey *v, const char *path, const char *why);
+void survey_refuse(struct tree_survey *v, const char *path, const char *why);
 extern const char survey_unreadable[]; /* a `why` */
 /* The same for one that has changed or is unreadable. `error` is ZooKeeper's, or 0. */
-void survey_note_flaw(struct survey *v, const char *path, int32_t error);
-void survey_release(struct survey *v);
+void survey_note_problem(struct tree_survey *v, const char *path, int32_t error);
+void survey_release(struct tree_survey *v);
 
 #endif

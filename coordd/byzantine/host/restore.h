@@ -1,6 +1,6 @@
 /* restore.h - `coordd restore --byzantine`: makes one member's directory from a backup.
  *
- * No member can vouch for the others, so each of the five is restored from the same file, keys and
+ * No member can attest to the others, so each of the five is restored from the same file, keys and
  * epoch. The first block of the new cell covers all three: members that differ ignore each other.
  */
 #ifndef COORD_BYZANTINE_RESTORE_H

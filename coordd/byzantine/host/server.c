@@ -97,7 +97,7 @@ int byzantine_server_new(const struct engine_start *start, struct engine **ret)
         .add_revocations = bft_replica_add_revocations,
         .revocations = bft_replica_revocations,
         .view = view,
-        .figures = bft_replica_figures,
+        .stats = bft_replica_stats,
         .state = state,
         .members = members,
         .key_of = key_of,

@@ -1,4 +1,4 @@
-/* asking.c - vouches for a REPLACE while an operator repeats it, and voids the receipts afterwards.
+/* asking.c - attests to a REPLACE while an operator repeats it, and voids the receipts afterwards.
  *
  * A liar can keep receipts for ever, and a lying leader can hold the blocks' time back. So from
  * LEVEL_TRANSIENT on the input names a view, and only a block of that view may have it. A server
@@ -34,7 +34,7 @@ void asking_forget(struct bft_replica *r)
     storing_item(r, ITEM_ASKED_VIEW, NULL);
 }
 
-/* ---- vouching ---- */
+/* ---- attesting ---- */
 
 /* 0: an older program may have to read the input. */
 static uint64_t view_to_name(const struct bft_replica *r)
@@ -60,7 +60,7 @@ static bool store_view(struct bft_replica *r, uint64_t view)
     return r->storing.written_count >= s->write;
 }
 
-static void vouch(struct bft_replica *r, struct asked *a)
+static void attest(struct bft_replica *r, struct asked *a)
 {
     struct input in;
 
@@ -70,7 +70,7 @@ static void vouch(struct bft_replica *r, struct asked *a)
     in.view = a->view = view_to_name(r);
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
-    input_hash(&r->signing, buffer_slice(&r->scratch), &a->vouched);
+    input_hash(&r->signing, buffer_slice(&r->scratch), &a->attested);
     (void)inputs_receive(r->inputs, buffer_slice(&r->scratch), r->now_ns);
 }
 
@@ -97,8 +97,8 @@ bool asking_take(struct bft_replica *r, const struct input *in)
         a->input = blob_copy(buffer_slice(&r->scratch));
     }
     a->until_ns = r->now_ns + ms_to_ns(INPUTS_OWN_MS);
-    vouch(r, a);
-    r->reconfiguration.withholding = inputs_lacking(r->inputs, &a->vouched);
+    attest(r, a);
+    r->reconfiguration.withholding = inputs_lacking(r->inputs, &a->attested);
     return is_new;
 }
 
@@ -108,7 +108,7 @@ bool asking_wants(const struct bft_replica *r, const struct input *in, struct sl
     struct bft_hash hash;
 
     input_hash(&r->signing, bytes, &hash);
-    return bft_same_hash(&hash, &a->vouched) && r->now_ns < a->until_ns &&
+    return bft_same_hash(&hash, &a->attested) && r->now_ns < a->until_ns &&
            in->view == view_to_name(r);
 }
 
@@ -120,7 +120,7 @@ void asking_step(struct bft_replica *r)
         if (a->input != NULL && r->now_ns >= a->until_ns)
             give_up(s, a);
         else if (a->input != NULL && a->view != view_to_name(r))
-            vouch(r, a);
+            attest(r, a);
     }
     if (s->void_view == 0)
         return;

@@ -97,8 +97,8 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event,
 
 /* `ballot` is the view. `serving` and `led`: it takes part in links, and its view is open. */
 void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret);
-struct replica_figures;
-void bft_replica_figures(const struct engine *e, struct replica_figures *ret);
+struct replica_stats;
+void bft_replica_stats(const struct engine *e, struct replica_stats *ret);
 
 void bft_replica_want_checkpoint(struct engine *e);
 

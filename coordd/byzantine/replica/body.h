@@ -1,4 +1,4 @@
-/* body.h - the body of a block: inputs, and the receipts that vouch for them.
+/* body.h - the body of a block: inputs, and the receipts that attest to them.
  *
  * An input is opaque here. It needs three members' receipts, so two liars cannot invent one. */
 #ifndef COORD_BFT_REPLICA_BODY_H

@@ -186,7 +186,7 @@ void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
 /* NULL, or why it cannot start. */
 const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
 void agreement_end(struct bft_replica *r);
-/* For a new r->key_set. The server vouches for its waiting inputs again. */
+/* For a new r->key_set. The server attests to its waiting inputs again. */
 void agreement_restart(struct bft_replica *r);
 void agreement_step(struct bft_replica *r, struct bft_event event);
 void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
@@ -237,12 +237,12 @@ void serving_leave(struct bft_replica *r);
 /* In place of serving_leave, with the stream LINK_STREAM open: appends what that was sent. */
 void serving_leave_direct(struct bft_replica *r, struct buffer *reply);
 void serving_forget(struct bft_replica *r, uint64_t stream);
-/* Vouches for an input of its own, if there is room. The caller repeats it while it is due. */
+/* Attests to an input of its own, if there is room. The caller repeats it while it is due. */
 void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
 
 /* lease_note.c */
-/* True: the server may vouch for the end of a lease now. */
+/* True: the server may attest to the end of a lease now. */
 bool lease_note_withdraw(struct bft_replica *r);
 void lease_note_tick(struct bft_replica *r);
 

@@ -24,7 +24,7 @@ enum {
     INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer one ends its link */
     INPUT_REQUESTS_MAX = 16384,            /* likewise; an input is applied whole */
     INPUT_PRINCIPAL_BYTES_MAX = 255,
-    /* Four, so that an honest server that has vouched for an OVER is among any four that answer a
+    /* Four, so that an honest server that has attested to an OVER is among any four that answer a
      * Beat. */
     INPUT_OVER_RECEIPTS = 4,
 };

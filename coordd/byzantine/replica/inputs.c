@@ -16,7 +16,7 @@ static bool has_room_for_client(const struct inputs *p, size_t length)
            own->bytes + length <= INPUTS_HELD_BYTES_MAX;
 }
 
-static void vouch_for(struct inputs *p, const struct bft_hash *hash)
+static void attest(struct inputs *p, const struct bft_hash *hash)
 {
     receipts_add(p, hash);
     if (p->batch_count == RECEIPT_HASHES_MAX)
@@ -75,7 +75,7 @@ static void second(struct inputs *p, struct entry *e)
         return;
     e->asked = false;
     p->batch_is_for_all = true;
-    vouch_for(p, &e->hash);
+    attest(p, &e->hash);
 }
 
 static enum inputs_answer receive(struct inputs *p, struct slice input, bool offered,
@@ -108,7 +108,7 @@ static enum inputs_answer receive(struct inputs *p, struct slice input, bool off
     pool_fill(p, e, input, &class);
     e->relay_at_ns = now_ns + ms_to_ns(BFT_FORWARD_MS) + 6 * pool_pause_ns(p);
     e->relay_pause_ms = ns_max(BFT_RESEND_MS, bft_trip_ms(p->bft));
-    vouch_for(p, &hash);
+    attest(p, &hash);
     return INPUTS_TAKEN;
 }
 
@@ -230,10 +230,10 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
     p->now_ns = now_ns;
     if (applied != p->applied) {
         p->to_await = p->to_compose = true;
-        p->vouch_at_ns = p->vouched_ns + pool_pause_ns(p);
+        p->attest_at_ns = p->attested_ns + pool_pause_ns(p);
     }
     p->applied = applied;
-    if (now_ns >= p->vouch_at_ns || now_ns >= p->tick_at_ns)
+    if (now_ns >= p->attest_at_ns || now_ns >= p->tick_at_ns)
         receipts_tell_leader(p);
     if (now_ns >= p->tick_at_ns) {
         p->tick_at_ns = now_ns + ns_max(ms_to_ns(TICK_MS), pool_pause_ns(p));
@@ -244,7 +244,7 @@ int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns)
     if (p->to_await)
         search_ready(p);
     if (p->batch_count > 0)
-        at_ns = p->vouch_at_ns;
+        at_ns = p->attest_at_ns;
     if (p->compose_at_ns > now_ns)
         at_ns = ns_min(at_ns, p->compose_at_ns);
     return p->entries.count > 0 ? ns_min(at_ns, p->tick_at_ns) : at_ns;
@@ -261,7 +261,8 @@ struct inputs *inputs_new(const struct bft_key_set *key_set, uint32_t self, stru
     p->self = self;
     p->bft = bft;
     p->host = *host;
-    p->tick_at_ns = p->vouch_at_ns = p->sweep_at_ns = p->vouched_ns = p->compose_at_ns = INT64_MIN;
+    p->tick_at_ns = p->attest_at_ns = p->sweep_at_ns = p->attested_ns = p->compose_at_ns =
+        INT64_MIN;
     p->turn_ends_ns = NEVER_NS;
     p->offers_max = INPUTS_OFFERED_MAX;
     list_init(&p->ready);

@@ -52,7 +52,7 @@ void inputs_free(struct inputs *p);
 
 enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
-/* From a client. The member will vouch for it. */
+/* From a client. The member will attest to it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
 /* The same for a short input that the member makes, and repeats while it is due. Offers and
  * clients' inputs do not take each other's places. While more than INPUTS_OFFERED_MAX are due, they
@@ -62,11 +62,11 @@ enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t 
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
 /* In place of INPUTS_OFFERED_MAX, so that a simulation reaches the bound. At least 1. */
 void inputs_limit_offers(struct inputs *p, size_t most);
-/* Receives what the member vouches for in `old`, which is of the key set before. */
+/* Receives what the member attests to in `old`, which is of the key set before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
 /* Its next receipts say so. */
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
-/* The member stops vouching for the inputs of this stream. */
+/* The member stops attesting to the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
 /* The input is in a decided block. It does not time the leader until that is applied. */
 void inputs_decided(struct inputs *p, const struct bft_hash *input);

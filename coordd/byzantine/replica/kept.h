@@ -1,7 +1,7 @@
-/* kept.h - when a server vouches for the end of a kept lock; private.
+/* kept.h - when a server attests to the end of a kept lock; private.
  *
  * An end is a wall time, so that it outlasts restarts. When a server first sees an end, it also
- * starts a monotonic timer for the time that is left. It vouches once both have passed. So a step
+ * starts a monotonic timer for the time that is left. It attests once both have passed. So a step
  * of the wall clocks ends no lock early, and a server that learns of a lock late does not prolong
  * it. */
 #ifndef COORD_BFT_REPLICA_KEPT_H

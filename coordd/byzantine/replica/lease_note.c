@@ -2,7 +2,7 @@
  *
  * With that note it renews every session after a restart. Without it, each must attach again.
  *
- * Invariant: the server vouches for the end of a lease only while the note's deletion is durable.
+ * Invariant: the server attests to the end of a lease only while the note's deletion is durable.
  * The note returns when each such session has ended or was renewed, by blocks of its own log. */
 #include "coordd/byzantine/replica/inner.h"
 

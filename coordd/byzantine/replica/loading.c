@@ -35,7 +35,7 @@ static void found_unless_loaded(struct bft_replica *r)
 
 /* ---- life ---- */
 
-static const char *flaw_of(const struct replica_config *config, const struct bft_key *keys)
+static const char *error_of(const struct replica_config *config, const struct bft_key *keys)
 {
     uint32_t ids = 0;
 
@@ -83,13 +83,13 @@ enum err bft_replica_new(const struct replica_config *config,
                          const struct replica_durable *durable, struct bft_replica **ret,
                          const char **ret_why)
 {
-    const char *flaw = flaw_of(config, bft_config->founders);
+    const char *error = error_of(config, bft_config->founders);
     struct bft_replica *r;
 
-    if (flaw == NULL && durable->log_damaged)
-        flaw = "log: is damaged, so this member may have forgotten its votes";
-    if (flaw != NULL) {
-        *ret_why = flaw;
+    if (error == NULL && durable->log_damaged)
+        error = "log: is damaged, so this member may have forgotten its votes";
+    if (error != NULL) {
+        *ret_why = error;
         return ERR_INVALID;
     }
     r = check_calloc(1, sizeof *r);

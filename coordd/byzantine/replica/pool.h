@@ -68,7 +68,7 @@ struct inputs {
     struct bft *bft;
     struct inputs_host host;
     uint32_t self;
-    int64_t now_ns, tick_at_ns, sweep_at_ns, vouch_at_ns, vouched_ns, compose_at_ns;
+    int64_t now_ns, tick_at_ns, sweep_at_ns, attest_at_ns, attested_ns, compose_at_ns;
     uint64_t applied, swept, last_key; /* swept: `applied` at the last search for spent inputs */
     enum shortage shortage;
     struct avl entries;

@@ -92,7 +92,7 @@ void inputs_set_shortage(struct inputs *p, enum shortage shortage)
 }
 
 /* Signs the batch, and sends it with the inputs of the draft. The leader signs none for itself. */
-static void vouch(struct inputs *p, uint32_t members)
+static void attest(struct inputs *p, uint32_t members)
 {
     struct receipt *w = &p->draft.receipts[p->draft.body.receipts_count++];
 
@@ -107,8 +107,8 @@ static void vouch(struct inputs *p, uint32_t members)
 
         receipt_sign(p->key_set, w);
         bytes = body_encode(&p->draft.body);
-        p->vouched_ns = p->now_ns;
-        p->vouch_at_ns = p->now_ns + ns_max(ms_to_ns(GATHER_MS), pool_pause_ns(p));
+        p->attested_ns = p->now_ns;
+        p->attest_at_ns = p->now_ns + ns_max(ms_to_ns(GATHER_MS), pool_pause_ns(p));
         p->host.send(p->host.context, members, bytes);
         blob_unref(bytes);
     }
@@ -121,7 +121,7 @@ void receipts_tell_leader(struct inputs *p)
 {
     if (p->batch_count > 0) {
         draft_begin(&p->draft);
-        vouch(p, p->batch_is_for_all ? BFT_ALL : 1u << bft_leader_of(bft_status(p->bft).view));
+        attest(p, p->batch_is_for_all ? BFT_ALL : 1u << bft_leader_of(bft_status(p->bft).view));
     }
 }
 
@@ -148,7 +148,7 @@ void receipts_relay(struct inputs *p)
             draft_add(&p->draft, e, 0, p->self);
     }
     if (p->batch_count > 0)
-        vouch(p, BFT_ALL);
+        attest(p, BFT_ALL);
 }
 
 /* ---- its peers' ---- */

@@ -68,8 +68,8 @@ struct hello {
 struct asked {
     struct blob *input; /* owned; without a view. NULL: there is none */
     int64_t until_ns;
-    struct bft_hash vouched; /* the input of this server's latest receipt, ... */
-    uint64_t view;           /* ... and its view */
+    struct bft_hash attested; /* the input of this server's latest receipt, ... */
+    uint64_t view;            /* ... and its view */
 };
 
 struct asking {

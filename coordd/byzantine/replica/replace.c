@@ -1,4 +1,4 @@
-/* replace.c - an operator asks this server to vouch for the end of its key set. */
+/* replace.c - an operator asks this server to attest to the end of its key set. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
@@ -18,7 +18,7 @@ static bool is_taken(const struct bft_replica *r, uint32_t member, const char *t
     return false;
 }
 
-static const char *flaw_of(const struct bft_replica *r, const Coord__V1__ReplaceKey *m)
+static const char *error_of(const struct bft_replica *r, const Coord__V1__ReplaceKey *m)
 {
     if (m->member < 1 || m->member > BFT_MEMBERS)
         return "member: a Byzantine cell has the members 1 to 5";
@@ -42,8 +42,8 @@ static void audit(struct bft_replica *r, const char *principal, const Coord__V1_
 }
 
 /* NULL, or why not. */
-static const char *vouch(struct bft_replica *r, const char *principal,
-                         const Coord__V1__ReplaceKey *m)
+static const char *attest(struct bft_replica *r, const char *principal,
+                          const Coord__V1__ReplaceKey *m)
 {
     const struct input in = {.kind = INPUT_REPLACE,
                              .key_set = m->term,
@@ -51,7 +51,7 @@ static const char *vouch(struct bft_replica *r, const char *principal,
                              .incarnation = m->incarnation,
                              .key = slice_of(m->key.data, m->key.len),
                              .address = slice_of_string(m->address)};
-    const char *why = flaw_of(r, m);
+    const char *why = error_of(r, m);
 
     if (why != NULL || (why = key_set_refusal(&r->key_set, &in)) != NULL)
         return why;
@@ -71,7 +71,7 @@ void replace_request(struct bft_replica *r, uint64_t stream, const char *princip
                             "--operator`");
     else if (!is_serving(r) || m->term > r->key_set.number)
         link_execute_refuse(&r->service, stream, ERR_UNAVAILABLE, "this server is catching up");
-    else if (m->term == r->key_set.number && (why = vouch(r, principal, m)) != NULL)
+    else if (m->term == r->key_set.number && (why = attest(r, principal, m)) != NULL)
         link_execute_refuse(&r->service, stream, ERR_INVALID, why);
     else
         link_execute_status(&r->service, stream);

@@ -1,6 +1,6 @@
 /* view.c - what a server says of itself: to its host, in its log file and in status answers. */
 #include "coordd/byzantine/replica/inner.h"
-#include "coordd/replica/figures.h"
+#include "coordd/replica/stats.h"
 
 enum { SILENT_MS = 2000 };
 
@@ -95,14 +95,14 @@ void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replic
     }
 }
 
-void bft_replica_figures(const struct engine *e, struct replica_figures *ret)
+void bft_replica_stats(const struct engine *e, struct replica_stats *ret)
 {
     const struct bft_replica *r = bft_replica_of(e);
     struct bft_status s = bft_replica_agreement(r);
     uint32_t alive = alive_members(r);
     struct mesh mesh = {0};
 
-    figures_of_service(&r->service, ret);
+    stats_of_service(&r->service, ret);
     ret->leads = is_open(&s) && bft_leader_of(s.view) == r->self;
     ret->epoch = r->host.members.epoch;
     ret->level = r->host.members.level;
@@ -122,12 +122,12 @@ void bft_replica_figures(const struct engine *e, struct replica_figures *ret)
         mesh.counting |= (uint32_t)counts << m;
         if (m != r->self)
             ret->peers[ret->peers_count++] =
-                (struct peer_figures){.id = m + 1,
-                                      .linked = (r->host.linked >> m & 1) != 0,
-                                      .alive = (alive >> m & 1) != 0,
-                                      .votes = true,
-                                      .counts = counts,
-                                      .behind = decided < s.logged ? s.logged - decided : 0};
+                (struct peer_stats){.id = m + 1,
+                                    .linked = (r->host.linked >> m & 1) != 0,
+                                    .alive = (alive >> m & 1) != 0,
+                                    .votes = true,
+                                    .counts = counts,
+                                    .behind = decided < s.logged ? s.logged - decided : 0};
     }
     ret->failures_tolerated = mesh_failures_tolerated(&mesh, BFT_QUORUM);
 }

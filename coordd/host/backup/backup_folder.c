@@ -18,7 +18,7 @@
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
 
 /* Times are Unix seconds; 0: none. */
-struct survey {
+struct backup_times {
     uint32_t count;
     time_t oldest; /* other than the reference time */
     time_t newest; /* not later than the reference time */
@@ -94,11 +94,11 @@ static time_t time_of(const struct backup_folder *f, const char *name)
     return strcmp(path + strlen(f->dir) + 1, name) == 0 ? when : 0;
 }
 
-static bool survey(const struct backup_folder *f, time_t reference, struct survey *s)
+static bool survey(const struct backup_folder *f, time_t reference, struct backup_times *s)
 {
     DIR *listing = opendir(f->dir);
 
-    *s = (struct survey){0};
+    *s = (struct backup_times){0};
     if (listing == NULL)
         return false;
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
@@ -142,7 +142,7 @@ bool backup_folder_create(const struct backup_folder *f, char *why)
 
 uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms)
 {
-    struct survey s;
+    struct backup_times s;
 
     return survey(f, (time_t)(now_ms / 1000), &s) ? (uint64_t)s.newest * 1000 : 0;
 }
@@ -156,7 +156,7 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
 
 /* A file dated in the future counts as old as it is ahead. Otherwise the files of a clock that was
  * once wrong would stay for good, in place of newer backups. */
-static time_t first_to_delete(const struct survey *s, time_t now)
+static time_t first_to_delete(const struct backup_times *s, time_t now)
 {
     return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;
 }
@@ -166,7 +166,7 @@ bool backup_folder_prune(const struct backup_folder *f, uint64_t time_ms, uint32
     char path[BACKUP_PATH_BYTES];
     time_t now = (time_t)(time_ms / 1000);
 
-    for (struct survey s; survey(f, now, &s);) {
+    for (struct backup_times s; survey(f, now, &s);) {
         if (s.count <= keep)
             return true;
         path_of(f, first_to_delete(&s, now), path);

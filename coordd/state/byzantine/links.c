@@ -8,44 +8,45 @@
 #include "coordd/state/session.h"
 #include "libcoord/base/check.h"
 
-struct link {
+struct link_record {
     struct record record;
     struct avl_node by_session, by_nonce, by_id; /* by_id: once it is ended */
     struct state_link value;
 };
 
-AVL_BY_NUMBER(by_session, struct link, by_session, value.session)
+AVL_BY_NUMBER(by_session, struct link_record, by_session, value.session)
 
 static int by_nonce(const void *key, const struct avl_node *node)
 {
-    return memcmp(key, container_of(node, struct link, by_nonce)->value.nonce, STATE_NONCE_BYTES);
+    return memcmp(key, container_of(node, struct link_record, by_nonce)->value.nonce,
+                  STATE_NONCE_BYTES);
 }
 
 static int by_id(const void *key, const struct avl_node *node)
 {
-    const struct state_link *a = key, *b = &container_of(node, struct link, by_id)->value;
+    const struct state_link *a = key, *b = &container_of(node, struct link_record, by_id)->value;
 
     return a->id != b->id ? compare_numbers(a->id, b->id) : compare_numbers(a->session, b->session);
 }
 
-static struct link *find(const struct state *s, uint64_t session)
+static struct link_record *find(const struct state *s, uint64_t session)
 {
     struct avl_node *node = avl_find(&s->links.by_session, &session, by_session);
 
-    return container_of_or_null(node, struct link, by_session);
+    return container_of_or_null(node, struct link_record, by_session);
 }
 
-static struct link *find_nonce(const struct state *s, const uint8_t *nonce)
+static struct link_record *find_nonce(const struct state *s, const uint8_t *nonce)
 {
     struct avl_node *node = avl_find(&s->links.by_nonce, nonce, by_nonce);
 
-    return container_of_or_null(node, struct link, by_nonce);
+    return container_of_or_null(node, struct link_record, by_nonce);
 }
 
 /* Its session and nonce are new. */
-static struct link *add(struct state *s, const struct state_link *value)
+static struct link_record *add(struct state *s, const struct state_link *value)
 {
-    struct link *l = check_calloc(1, sizeof *l);
+    struct link_record *l = check_calloc(1, sizeof *l);
 
     record_init(&l->record, RECORD_LINK);
     l->value = *value;
@@ -56,7 +57,7 @@ static struct link *add(struct state *s, const struct state_link *value)
     return l;
 }
 
-static void detach(struct state *s, struct link *l)
+static void detach(struct state *s, struct link_record *l)
 {
     avl_remove(&s->links.by_session, &l->by_session);
     avl_remove(&s->links.by_nonce, &l->by_nonce);
@@ -65,7 +66,7 @@ static void detach(struct state *s, struct link *l)
     free(l);
 }
 
-static void drop(struct state *s, struct link *l)
+static void drop(struct state *s, struct link_record *l)
 {
     ledger_remove(s, &l->record);
     detach(s, l);
@@ -117,14 +118,14 @@ void state_set_level(struct state *s, uint32_t level)
 
 const struct state_link *state_link(const struct state *s, uint64_t session)
 {
-    const struct link *l = find(s, session);
+    const struct link_record *l = find(s, session);
 
     return l == NULL ? NULL : &l->value;
 }
 
 const struct state_link *state_link_of_nonce(const struct state *s, const uint8_t *nonce)
 {
-    const struct link *l = find_nonce(s, nonce);
+    const struct link_record *l = find_nonce(s, nonce);
 
     return l == NULL ? NULL : &l->value;
 }
@@ -144,7 +145,7 @@ const char *state_session_principal(const struct state *s, uint64_t session)
 void state_link_begin(struct state *s, uint64_t session, uint64_t id, const uint8_t *tag)
 {
     const struct session *owner = sessions_find(s, session);
-    struct link *l;
+    struct link_record *l;
 
     CHECK(is_byzantine(s) && owner != NULL && owner->keep == NULL);
     l = find_nonce(s, owner->nonce);
@@ -166,7 +167,7 @@ void state_link_begin(struct state *s, uint64_t session, uint64_t id, const uint
 
 void state_link_advance(struct state *s, uint64_t session)
 {
-    struct link *l = find(s, session);
+    struct link_record *l = find(s, session);
 
     CHECK(l != NULL && !l->value.ended);
     l->value.number++;
@@ -175,7 +176,7 @@ void state_link_advance(struct state *s, uint64_t session)
 
 void state_link_end(struct state *s, uint64_t session)
 {
-    struct link *l = find(s, session);
+    struct link_record *l = find(s, session);
 
     if (l == NULL || l->value.ended)
         return;
@@ -184,7 +185,7 @@ void state_link_end(struct state *s, uint64_t session)
     changed(s, &l->record);
     if (s->links.ended.count <= LINKS_ENDED_MAX)
         return;
-    l = container_of(avl_first(&s->links.ended), struct link, by_id);
+    l = container_of(avl_first(&s->links.ended), struct link_record, by_id);
     if (s->links.floor < l->value.id)
         s->links.floor = l->value.id;
     drop(s, l);
@@ -201,7 +202,7 @@ void links_walk(const struct state *s, void (*see)(void *context, const struct r
     if (s->links.level != 0)
         see(context, &s->links.level_record);
     for (struct avl_node *at = avl_first(&s->links.by_session); at != NULL; at = avl_next(at))
-        see(context, &container_of(at, struct link, by_session)->record);
+        see(context, &container_of(at, struct link_record, by_session)->record);
 }
 
 void links_put_key(const struct state *s, const struct record *r, struct buffer *key)
@@ -209,7 +210,7 @@ void links_put_key(const struct state *s, const struct record *r, struct buffer 
     if (r == &s->links.level_record)
         buffer_put_u8(key, 0);
     else if (r != &s->links.record)
-        record_put_number(key, container_of(r, struct link, record)->value.session);
+        record_put_number(key, container_of(r, struct link_record, record)->value.session);
 }
 
 void links_put_value(const struct state *s, const struct record *r, struct buffer *value)
@@ -225,7 +226,7 @@ void links_put_value(const struct state *s, const struct record *r, struct buffe
         buffer_put(value, s->links.key_set.data, s->links.key_set.length);
         return;
     }
-    l = &container_of(r, struct link, record)->value;
+    l = &container_of(r, struct link_record, record)->value;
     buffer_put(value, l->tag, sizeof l->tag);
     buffer_put(value, l->nonce, sizeof l->nonce);
     buffer_put_u64(value, l->id);
@@ -287,7 +288,7 @@ const char *links_check(const struct state *s)
     if (s->links.ended.count > LINKS_ENDED_MAX)
         return "links: too many are ended";
     for (struct avl_node *at = avl_first(&s->links.by_session); at != NULL; at = avl_next(at)) {
-        const struct state_link *l = &container_of(at, struct link, by_session)->value;
+        const struct state_link *l = &container_of(at, struct link_record, by_session)->value;
         const struct session *owner = sessions_find(s, l->session);
 
         if (l->session > s->sessions_opened || l->renewal > l->id)
@@ -301,7 +302,7 @@ const char *links_check(const struct state *s)
 void links_forget_all(struct state *s)
 {
     for (struct avl_node *first; (first = avl_first(&s->links.by_session)) != NULL;)
-        drop(s, container_of(first, struct link, by_session));
+        drop(s, container_of(first, struct link_record, by_session));
     s->links.floor = 0;
     if (is_byzantine(s))
         ledger_touch(&s->ledger, &s->links.record);
@@ -310,6 +311,6 @@ void links_forget_all(struct state *s)
 void links_free_all(struct state *s)
 {
     for (struct avl_node *first; (first = avl_first(&s->links.by_session)) != NULL;)
-        detach(s, container_of(first, struct link, by_session));
+        detach(s, container_of(first, struct link_record, by_session));
     buffer_release(&s->links.key_set);
 }

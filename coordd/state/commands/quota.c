@@ -15,7 +15,7 @@ static struct slice name_of(const Coord__V1__Quota *c)
     return slice_of_string(scope_of(c) == QUOTA_PATH ? c->path : c->who);
 }
 
-static const char *flaw_of(const Coord__V1__Quota *c)
+static const char *error_of(const Coord__V1__Quota *c)
 {
     uint32_t named = 0;
     if ((c->path[0] == '\0') == (c->who[0] == '\0'))
@@ -38,7 +38,7 @@ static const char *flaw_of(const Coord__V1__Quota *c)
 
 static enum err quota_check_command(const Coord__V1__Quota *c, const char **ret_why)
 {
-    const char *why = flaw_of(c);
+    const char *why = error_of(c);
     if (why == NULL)
         return ERR_OK;
     *ret_why = why;

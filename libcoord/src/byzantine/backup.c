@@ -152,7 +152,7 @@ static bool add_record(void *check, struct slice key, struct slice value)
     return !k->has_root || k->sum.bytes <= k->root.bytes;
 }
 
-static const char *flaw_of_header(const struct download *d)
+static const char *error_of_header(const struct download *d)
 {
     const struct download_check *k = d->check;
     const struct plain_backup_header *h = &k->file.header;
@@ -182,7 +182,7 @@ static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
     p->revision = k->file.revision;
     p->time_ms = k->file.time_ms;
     p->records_count = k->file.records_count;
-    return good ? flaw_of_header(d) : "the backup is malformed, or larger than its root says";
+    return good ? error_of_header(d) : "the backup is malformed, or larger than its root says";
 }
 
 /* ---- the root ---- */

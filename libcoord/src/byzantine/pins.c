@@ -49,7 +49,7 @@ static bool decode(struct slice file, struct pins *ret)
     return ret->count > 0 && ret->count % JURY_MEMBERS == 0;
 }
 
-const char *pins_flaw(struct slice file)
+const char *pins_error(struct slice file)
 {
     struct pins p;
     if (!decode(file, &p))

@@ -10,7 +10,7 @@
 #include "libcoord/base/bytes.h"
 
 /* NULL, or what is wrong with the file. */
-const char *pins_flaw(struct slice file);
+const char *pins_error(struct slice file);
 /* `member` is from the certificate; 0 for a server of an ordinary cell, which no file admits. */
 bool pins_admit(struct slice file, X509 *cert, uint32_t member);
 

@@ -48,9 +48,9 @@ void descendants_find(struct descendants *d, int64_t until_ns)
     *d = (struct descendants){.census.list = BUFFER_INIT};
     if (!has_children())
         return;
-    census_init(&d->census);
+    process_list_init(&d->census);
     d->census.until_ns = until_ns;
-    census_add_descendants(&d->census);
+    process_list_add_descendants(&d->census);
 }
 
 static void recognize(struct process *p, const struct process *parent, const struct job *job)
@@ -147,8 +147,8 @@ bool descendants_kill_session(pid_t guardian)
 {
     struct census c;
     const struct process *p;
-    census_init(&c);
-    census_add_matching(&c, getsid, guardian);
+    process_list_init(&c);
+    process_list_add_matching(&c, getsid, guardian);
     bool are_dead = !c.has_gaps, is_reused = false;
     for (size_t i = 0; (p = census_at(&c, i)) != NULL; i++)
         is_reused |= p->pid == guardian && !p->is_dead;

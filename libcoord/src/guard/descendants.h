@@ -9,8 +9,8 @@
 #ifndef LIBCOORD_GUARD_DESCENDANTS_H
 #define LIBCOORD_GUARD_DESCENDANTS_H
 
-#include "libcoord/src/guard/census.h"
 #include "libcoord/src/guard/pid_set.h"
+#include "libcoord/src/guard/process_list.h"
 
 /* Which sessions, besides the command's, belong to the job. */
 enum job_rule {

@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "libcoord/src/guard/census.h"
+#include "libcoord/src/guard/process_list.h"
 
 enum { SPARE_DESCRIPTORS = 8 }; /* for reading /proc */
 
@@ -77,8 +77,8 @@ bool group_is_dead(pid_t group)
     if (is_gone(group))
         return true;
     struct census c;
-    census_init(&c);
-    census_add_matching(&c, getpgid, group);
+    process_list_init(&c);
+    process_list_add_matching(&c, getpgid, group);
     bool shows_all = access("/proc/1/stat", R_OK) == 0; /* it may hide other users' processes */
     bool is_dead = shows_all && census_at(&c, 0) != NULL;
     for (size_t i = 0; is_dead && census_at(&c, i) != NULL; i++)

@@ -6,7 +6,7 @@
  * step their session and write to the socket themselves.
  *
  * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex or
- * lookout.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
+ * leader watch.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
  * workers, poller and timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
@@ -29,7 +29,7 @@
 #include "libcoord/src/api/group.h"
 #include "libcoord/src/io/address.h"
 #include "libcoord/src/io/channel.h"
-#include "libcoord/src/io/lookout.h"
+#include "libcoord/src/io/leader_watch.h"
 #include "libcoord/src/io/poller.h"
 #include "libcoord/src/io/unary.h"
 #include "libcoord/src/session/session.h"

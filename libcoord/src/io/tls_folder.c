@@ -218,10 +218,10 @@ static struct slice pins_of(const struct file_set *set)
 /* Likewise, a client that had pins never goes on without them. */
 static bool check_pins(struct tls_folder *f, const struct file_set *set)
 {
-    const char *flaw = pins_of(set).data != NULL           ? pins_flaw(pins_of(set))
-                       : pins_of(&f->current).data != NULL ? strerror(ENOENT)
-                                                           : NULL;
-    return flaw == NULL || refuse(f, TLS_FILE_PINS, flaw);
+    const char *problem = pins_of(set).data != NULL           ? pins_error(pins_of(set))
+                          : pins_of(&f->current).data != NULL ? strerror(ENOENT)
+                                                              : NULL;
+    return problem == NULL || refuse(f, TLS_FILE_PINS, problem);
 }
 
 static bool parse(struct tls_folder *f, struct file_set *set)

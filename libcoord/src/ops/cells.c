@@ -11,7 +11,7 @@
 
 enum { PAUSE_MS = 10 };
 
-struct census {
+struct cell_poll {
     struct address_list asked, old;
     uint32_t first, old_first; /* in those lists, of the current round */
     bool asks_old;
@@ -39,17 +39,17 @@ static void add(coord_cell_listing *l, const char *address, const Coord__V1__Ser
     *l->cells[l->count++] = row;
 }
 
-static void note_listing(struct census *census, const char *address,
+static void note_listing(struct cell_poll *cell_poll, const char *address,
                          const Coord__V1__CellListing *from)
 {
     enum { CELLS_MAX = 256 }; /* of one server; more than any has */
     for (size_t i = 0; i < from->n_cells && i < CELLS_MAX; i++)
-        add(census->listing, address, from->cells[i]);
+        add(cell_poll->listing, address, from->cells[i]);
     for (size_t i = 0; i < from->n_addresses; i++)
-        (void)address_list_add(&census->asked, from->addresses[i]);
+        (void)address_list_add(&cell_poll->asked, from->addresses[i]);
 }
 
-static void note_status(struct census *census, const char *address,
+static void note_status(struct cell_poll *cell_poll, const char *address,
                         const Coord__V1__MemberStatus *from)
 {
     Coord__V1__ServedCell cell = COORD__V1__SERVED_CELL__INIT;
@@ -57,9 +57,9 @@ static void note_status(struct census *census, const char *address,
     cell.id = from->cell;
     cell.member = from->id;
     cell.role = from->role;
-    add(census->listing, address, &cell);
+    add(cell_poll->listing, address, &cell);
     for (size_t i = 0; i < from->n_members; i++)
-        (void)address_list_add(&census->asked, from->members[i]->address);
+        (void)address_list_add(&cell_poll->asked, from->members[i]->address);
 }
 
 static call_step asked;
@@ -68,16 +68,16 @@ static call_step asked;
 static coord_error ask(struct call *c)
 {
     static Coord__V1__ListCells cells = COORD__V1__LIST_CELLS__INIT;
-    struct census *census = c->state;
-    bool of_old = census->first == census->asked.count;
-    const struct address_list *list = of_old ? &census->old : &census->asked;
-    uint32_t first = of_old ? census->old_first : census->first;
+    struct cell_poll *cell_poll = c->state;
+    bool of_old = cell_poll->first == cell_poll->asked.count;
+    const struct address_list *list = of_old ? &cell_poll->old : &cell_poll->asked;
+    uint32_t first = of_old ? cell_poll->old_first : cell_poll->first;
     if (first == list->count)
-        return census->listing->count > 0 ? COORD_OK
-                                          : fail(COORD_ERR_UNAVAILABLE, "%s", census->why);
-    census->asks_old = of_old;
+        return cell_poll->listing->count > 0 ? COORD_OK
+                                             : fail(COORD_ERR_UNAVAILABLE, "%s", cell_poll->why);
+    cell_poll->asks_old = of_old;
     return call_ask_all(c, of_old ? unary_any_status_request() : EXECUTE_OF(CELLS, cells, &cells),
-                        list, first, unary_wait_ms(c->deadline_ns, census->wait_ms), asked);
+                        list, first, unary_wait_ms(c->deadline_ns, cell_poll->wait_ms), asked);
 }
 
 /* False once a round of the search has failed: the cell may be down. */
@@ -92,38 +92,39 @@ static bool is_finding_cell(struct coord_client *client)
 /* A call can be forwarded to a named server only when the client knows the cell's members. */
 static coord_error ask_named(struct call *c, coord_error e)
 {
-    const struct census *census = c->state;
+    const struct cell_poll *cell_poll = c->state;
     if (e != COORD_OK)
         return e;
-    if (census->first < census->asked.count && is_finding_cell(c->client) &&
-        (int64_t)c->tries++ * PAUSE_MS < unary_wait_ms(c->deadline_ns, census->wait_ms))
+    if (cell_poll->first < cell_poll->asked.count && is_finding_cell(c->client) &&
+        (int64_t)c->tries++ * PAUSE_MS < unary_wait_ms(c->deadline_ns, cell_poll->wait_ms))
         return call_pause(c, PAUSE_MS, ask_named);
     return ask(c);
 }
 
 static coord_error asked(struct call *c, coord_error e)
 {
-    struct census *census = c->state;
+    struct cell_poll *cell_poll = c->state;
     if (e != COORD_OK)
         return e;
-    bool of_old = census->asks_old;
-    const struct address_list *list = of_old ? &census->old : &census->asked;
-    uint32_t *first = of_old ? &census->old_first : &census->first, count = list->count - *first;
+    bool of_old = cell_poll->asks_old;
+    const struct address_list *list = of_old ? &cell_poll->old : &cell_poll->asked;
+    uint32_t *first = of_old ? &cell_poll->old_first : &cell_poll->first,
+             count = list->count - *first;
     for (uint32_t i = 0; i < count; i++) {
         const char *why, *address = list->list[*first + i];
         const Coord__V1__Answer *a = call_reply(c, i, &why);
         if (a == NULL)
-            reason_add(census->why, address, why);
+            reason_add(cell_poll->why, address, why);
         else if (a->body_case == COORD__V1__ANSWER__BODY_CELLS)
-            note_listing(census, address, a->cells);
+            note_listing(cell_poll, address, a->cells);
         else if (a->body_case == COORD__V1__ANSWER__BODY_MEMBER)
-            note_status(census, address, a->member);
+            note_status(cell_poll, address, a->member);
         else if (!of_old)
-            (void)address_list_add(&census->old, address);
+            (void)address_list_add(&cell_poll->old, address);
     }
     *first += count;
     if (!of_old && client_is_byzantine(c->client)) /* it follows no single server's addresses */
-        census->asked.count = census->first;
+        cell_poll->asked.count = cell_poll->first;
     return ask_named(c, COORD_OK);
 }
 
@@ -132,11 +133,11 @@ static coord_error list(struct call *c, coord_client *client, int64_t deadline_m
     coord_error e = call_begin_client(c, client, deadline_ms);
     if (e != COORD_OK)
         return e;
-    struct census *census = call_state(c, sizeof *census);
-    census->wait_ms = client_patience_ms(client);
-    census->listing = check_calloc(1, sizeof *census->listing);
-    c->result.cells = census->listing;
-    client_endpoints(client, &census->asked);
+    struct cell_poll *cell_poll = call_state(c, sizeof *cell_poll);
+    cell_poll->wait_ms = client_patience_ms(client);
+    cell_poll->listing = check_calloc(1, sizeof *cell_poll->listing);
+    c->result.cells = cell_poll->listing;
+    client_endpoints(client, &cell_poll->asked);
     return ask(c);
 }
 

@@ -3,7 +3,7 @@
  *
  *   session.c         the step, states and belief
  *   session_link.c    finding the leader, Open and Attach, KeepAlives
- *   session_lookout.c leaving a silent leader for its successor
+ *   session_leader_watch.c leaving a silent leader for its successor
  *   session_call.c    writes and reads: taking in, letting go
  *   session_send.c    ... sending, and sending again
  *   session_answer.c  ... what answers do
@@ -268,7 +268,7 @@ int64_t client_link_wake(const struct client_session *s);
 uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part);
 void client_link_keepalive(struct client_session *s, const struct client_event *event);
 
-/* session_lookout.c */
+/* session_leader_watch.c */
 void client_lookout_news(struct client_session *s, const struct client_event *event);
 void client_lookout_tick(struct client_session *s, const struct client_event *event);
 int64_t client_lookout_wake(const struct client_session *s);

@@ -6,14 +6,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "libcoord/src/guard/census.h"
+#include "libcoord/src/guard/process_list.h"
 
 void orphans_describe_origin(char ret[ORPHANS_ORIGIN_BYTES])
 {
     struct census c;
-    census_init(&c);
+    process_list_init(&c);
     snprintf(ret, ORPHANS_ORIGIN_BYTES, "%d %d %" PRIu64, c.self.pid, c.self.session,
-             census_start_ticks(&c.self));
+             process_list_start_ticks(&c.self));
     census_release(&c);
 }
 
@@ -21,13 +21,13 @@ static bool finds_none(const struct process *holder, uint64_t start_ticks)
 {
     struct census c;
     const struct process *p;
-    census_init(&c);
+    process_list_init(&c);
     /* It may have called setsid later. */
-    census_add_either(&c, getsid, holder->session, holder->pid);
-    bool none = !c.has_gaps && census_start_ticks(&c.self) != 0;
+    process_list_add_either(&c, getsid, holder->session, holder->pid);
+    bool none = !c.has_gaps && process_list_start_ticks(&c.self) != 0;
     for (size_t i = 0; none && (p = census_at(&c, i)) != NULL; i++)
         none = p->is_dead || p->listed_parent != c.self.listed_parent ||
-               census_start_ticks(p) < start_ticks;
+               process_list_start_ticks(p) < start_ticks;
     census_release(&c);
     return none;
 }

@@ -124,7 +124,7 @@ class Rivals(unittest.TestCase):
         self.assertEqual([(s.wait(), s.has_started()) for s in old], [(cell.REMOVED, False)] * 2)
         self.assertEqual(c.ok("get", "/kept"), "2\n")
 
-    def test_a_restarted_copy_does_not_vouch_for_other_copies(self):
+    def test_a_restarted_copy_does_not_attest_other_copies(self):
         c = self.enterContext(DiskCell(5))
         running, stopped = c.servers[:3], c.servers[3:]
         if pathlib.Path(stopped[0].directory, "positions").read_bytes()[:8] == bytes(8):

@@ -39,8 +39,8 @@ class Network(contextlib.ExitStack):
     def proxy(self, port: int, server_pid: Callable[[], int]) -> int:
         """Returns a port that leads to `port`."""
         front: int = cell.free_ports(1)
-        door = self.enter_context(socket.create_server(("127.0.0.1", front)))
-        self.callback(door.shutdown, socket.SHUT_RDWR)
+        listener = self.enter_context(socket.create_server(("127.0.0.1", front)))
+        self.callback(listener.shutdown, socket.SHUT_RDWR)
 
         def carry(source: socket.socket, sink: socket.socket, client: str, answers: bool) -> None:
             with contextlib.suppress(OSError):
@@ -66,7 +66,7 @@ class Network(contextlib.ExitStack):
         def accept() -> None:
             with contextlib.suppress(OSError):
                 while True:
-                    threading.Thread(target=serve, args=door.accept(), daemon=True).start()
+                    threading.Thread(target=serve, args=listener.accept(), daemon=True).start()
         threading.Thread(target=accept, daemon=True).start()
         return front
 

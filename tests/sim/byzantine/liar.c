@@ -206,6 +206,6 @@ void liar_release(struct world *w)
         blob_unref(w->gang.heard[i]);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
         blob_unref(w->gang.changes[m]);
-        blob_unref(w->gang.vouched[m]);
+        blob_unref(w->gang.attested[m]);
     }
 }

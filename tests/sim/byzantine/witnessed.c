@@ -62,8 +62,8 @@ static void send(void *context, uint32_t members, struct blob *bytes)
     network_send(n->world, n->member, n, members, KIND_INPUTS, bytes, 0);
     CHECK(body_decode(blob_slice(bytes), &b) && b.receipts_count == 1);
     body_release(&b);
-    blob_unref(g->vouched[n->member]);
-    g->vouched[n->member] = blob_ref(bytes);
+    blob_unref(g->attested[n->member]);
+    g->attested[n->member] = blob_ref(bytes);
 }
 
 void witnessed_start(struct node *n)
@@ -144,8 +144,8 @@ struct blob *witnessed_forge(struct world *w)
             receipt_sign(&w->keys[has(w->plan.liars, m) ? m : forge_liar(w)].key_set, &own);
             for (uint32_t copies = between(&w->random, 1, 2); copies > 0; copies--)
                 receipts[b.receipts_count++] = own;
-        } else if (w->gang.vouched[m] != NULL && often(&w->random, 50)) {
-            CHECK(body_decode(blob_slice(w->gang.vouched[m]), &honest[m]));
+        } else if (w->gang.attested[m] != NULL && often(&w->random, 50)) {
+            CHECK(body_decode(blob_slice(w->gang.attested[m]), &honest[m]));
             receipts[b.receipts_count++] = honest[m].receipts[0];
         }
     }

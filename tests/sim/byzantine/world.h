@@ -133,13 +133,13 @@ struct variant {
 
 /* What the liars share. They overhear the whole network. */
 struct gang {
-    uint32_t side;                     /* these members are told one story, the rest another */
-    uint32_t muted[BFT_MEMBERS];       /* by receiver: a mask of message kinds */
-    uint32_t late, late_ms;            /* a mask of message kinds, and their delay */
-    int64_t clock_ms;                  /* added to the times that they send */
-    struct blob *heard[HEARD_MAX];     /* owned; for replays */
-    struct blob *changes[BFT_MEMBERS]; /* owned; each honest member's last */
-    struct blob *vouched[BFT_MEMBERS]; /* owned; each honest member's last receipt */
+    uint32_t side;                      /* these members are told one story, the rest another */
+    uint32_t muted[BFT_MEMBERS];        /* by receiver: a mask of message kinds */
+    uint32_t late, late_ms;             /* a mask of message kinds, and their delay */
+    int64_t clock_ms;                   /* added to the times that they send */
+    struct blob *heard[HEARD_MAX];      /* owned; for replays */
+    struct blob *changes[BFT_MEMBERS];  /* owned; each honest member's last */
+    struct blob *attested[BFT_MEMBERS]; /* owned; each honest member's last receipt */
     struct variant variants[BFT_WINDOW];
     uint64_t noise;
 };

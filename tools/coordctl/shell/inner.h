@@ -32,7 +32,7 @@ struct link_news {
     char cell_name[SHELL_NAME_BYTES];
 };
 
-struct link {
+struct shell_link {
     pthread_mutex_t mutex; /* guards `news` */
     struct link_news news;
     int64_t retry_ms; /* no call starts by itself before this time */
@@ -48,7 +48,7 @@ struct shell {
     struct editor *editor; /* owned; NULL in a script */
     struct script *script; /* owned; NULL on a terminal */
     int wake_fd;
-    struct link link;
+    struct shell_link link;
     struct cell *others[SHELL_OTHERS_MAX]; /* owned */
     size_t others_count;
     struct held *held; /* owned; a list, bounded by the cell's limit for a session */

@@ -32,7 +32,7 @@ static void on_loss(void *context, coord_session *session, const coord_loss *los
 
 static void on_opened(void *context, const coord_result *result)
 {
-    struct link *l = context;
+    struct shell_link *l = context;
     pthread_mutex_lock(&l->mutex);
     l->news.opening = false;
     l->news.opened = result->session;
@@ -44,7 +44,7 @@ static void on_opened(void *context, const coord_result *result)
 
 static void on_status(void *context, const coord_result *result)
 {
-    struct link *l = context;
+    struct shell_link *l = context;
     pthread_mutex_lock(&l->mutex);
     l->news.naming = false;
     if (result->error == COORD_OK && result->status->cell_name != NULL)
@@ -62,7 +62,7 @@ struct link_news link_news(struct shell *sh)
 }
 
 /* Sets the flag of a call. False if it is running, or a new session has not been taken yet. */
-static bool begin_call(struct link *l, bool *running)
+static bool begin_call(struct shell_link *l, bool *running)
 {
     pthread_mutex_lock(&l->mutex);
     bool begins = !*running && l->news.opened == NULL;
@@ -106,7 +106,7 @@ static void start_naming(struct shell *sh)
 
 static void take_session(struct shell *sh)
 {
-    struct link *l = &sh->link;
+    struct shell_link *l = &sh->link;
     pthread_mutex_lock(&l->mutex);
     sh->cell.session = l->news.opened;
     l->news.opened = NULL;

@@ -149,7 +149,7 @@ enum agreed_absence agreed_absence(const struct agreed_status *t, uint32_t membe
     return is_backed(t, own, misses, member) ? ABSENCE_CUT_OFF : ABSENCE_NONE;
 }
 
-uint64_t agreed_floor(const struct agreed_status *t, agreed_figure *figure)
+uint64_t agreed_floor(const struct agreed_status *t, agreed_number *figure)
 {
     uint64_t values[JURY_MEMBERS];
     for (int i = 0; i < JURY_MEMBERS; i++)

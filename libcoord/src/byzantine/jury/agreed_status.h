@@ -38,7 +38,7 @@ enum agreed_absence {
 enum agreed_absence agreed_absence(const struct agreed_status *t, uint32_t member);
 
 /* The third-highest value, which an honest member has reached; 0 with fewer than three answers. */
-typedef uint64_t agreed_figure(const Coord__V1__MemberStatus *m);
-uint64_t agreed_floor(const struct agreed_status *t, agreed_figure *figure);
+typedef uint64_t agreed_number(const Coord__V1__MemberStatus *m);
+uint64_t agreed_floor(const struct agreed_status *t, agreed_number *figure);
 
 #endif

@@ -29,7 +29,7 @@ struct voice {
     struct fifo answer;  /* to the direct read: one entry at most */
 };
 
-struct link {
+struct jury_link {
     bool stands;
     const char *over; /* why JURY_DOWN is due, or NULL */
     uint8_t tag[JURY_TAG_BYTES];
@@ -47,7 +47,7 @@ struct link {
 };
 
 struct jury {
-    struct link link;
+    struct jury_link link;
     uint64_t directs_count;
     uint32_t stall_ms, round_trip_ms;
     int64_t calm_since_ns;
@@ -76,14 +76,14 @@ void jury_free(struct jury *j)
 
 void jury_close(struct jury *j)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     for (struct voice *v = l->voices; v < l->voices + JURY_MEMBERS; v++) {
         fifo_release(&v->reports);
         fifo_release(&v->answer);
     }
     fifo_release(&l->waiting);
     buffer_release(&l->request);
-    *l = (struct link){.waits_since_ns = NEVER_NS, .broken_since_ns = NEVER_NS};
+    *l = (struct jury_link){.waits_since_ns = NEVER_NS, .broken_since_ns = NEVER_NS};
 }
 
 void jury_open(struct jury *j, const uint8_t tag[JURY_TAG_BYTES], uint32_t streams_count)
@@ -103,7 +103,7 @@ static bool is_member(uint32_t member)
 }
 
 /* False if the member holds too much. */
-static bool hear_report(struct link *l, struct voice *v, struct slice bytes, uint64_t direct)
+static bool hear_report(struct jury_link *l, struct voice *v, struct slice bytes, uint64_t direct)
 {
     if (fifo_bytes(&v->reports) + fifo_bytes(&v->answer) + bytes.length > JURY_HELD_BYTES_MAX)
         return false;
@@ -114,7 +114,8 @@ static bool hear_report(struct link *l, struct voice *v, struct slice bytes, uin
     return true;
 }
 
-static bool hear_member(struct link *l, struct voice *v, uint32_t stream_bit, struct slice bytes)
+static bool hear_member(struct jury_link *l, struct voice *v, uint32_t stream_bit,
+                        struct slice bytes)
 {
     if (v->stream_bit == 0 && (l->spoken & stream_bit) == 0)
         v->stream_bit = stream_bit;
@@ -132,7 +133,7 @@ static bool hear_member(struct link *l, struct voice *v, uint32_t stream_bit, st
 void jury_hear(struct jury *j, uint32_t stream, uint32_t member, struct slice bytes)
 {
     CHECK(stream < JURY_STREAMS_MAX);
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     uint32_t bit = UINT32_C(1) << stream;
     if ((l->open & bit) == 0 ||
         (is_member(member) && hear_member(l, &l->voices[member - 1], bit, bytes)))
@@ -184,7 +185,7 @@ struct count {
     struct slice bytes;
 };
 
-static struct count count_voices(const struct link *l, bool answers)
+static struct count count_voices(const struct jury_link *l, bool answers)
 {
     struct slice said[JURY_MEMBERS];
     struct count c = {0};
@@ -206,7 +207,7 @@ static struct count count_voices(const struct link *l, bool answers)
 }
 
 /* The streams that may still bring the next report. */
-static uint32_t count_undecided(const struct link *l)
+static uint32_t count_undecided(const struct jury_link *l)
 {
     uint32_t streams = l->open, count = 0;
     for (const struct voice *v = l->voices; v < l->voices + JURY_MEMBERS; v++)
@@ -227,7 +228,7 @@ static struct jury_report keep_agreed(struct jury *j, struct slice bytes)
 }
 
 /* Reads that are still in l->request then go through the log. */
-static void end_direct(struct link *l)
+static void end_direct(struct jury_link *l)
 {
     l->direct = 0;
     l->waits_since_ns = NEVER_NS;
@@ -239,7 +240,7 @@ static void end_direct(struct link *l)
 /* The first four answers decide: the fifth member may be a silent liar. */
 static struct slice judge_direct(struct jury *j)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     struct count c = count_voices(l, true);
     struct jury_report report = {.slot = 0};
     if (c.equal >= JURY_QUORUM)
@@ -254,7 +255,7 @@ static struct slice judge_direct(struct jury *j)
 
 static struct slice hand_over(struct jury *j, struct slice bytes)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     struct jury_report report = keep_agreed(j, bytes);
     for (struct voice *v = l->voices; v < l->voices + JURY_MEMBERS; v++)
         if (fifo_bytes(&v->reports) > 0)
@@ -271,7 +272,7 @@ static struct slice hand_over(struct jury *j, struct slice bytes)
 }
 
 /* One member that is ahead proves nothing: it may have invented its report. */
-static void note_waiting(struct link *l, uint32_t ahead_count, int64_t now_ns)
+static void note_waiting(struct jury_link *l, uint32_t ahead_count, int64_t now_ns)
 {
     if (l->waits_since_ns == NEVER_NS)
         l->lags = false;
@@ -286,7 +287,7 @@ static void note_waiting(struct link *l, uint32_t ahead_count, int64_t now_ns)
 /* The next reply that four members agree on; empty if there is none. */
 static struct slice judge(struct jury *j, int64_t now_ns)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     struct slice reply = l->direct != 0 ? judge_direct(j) : slice_of(NULL, 0);
     while (reply.length == 0 && l->over == NULL) {
         struct count c = count_voices(l, false);
@@ -307,7 +308,7 @@ static struct slice judge(struct jury *j, int64_t now_ns)
 
 bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     fifo_recycle(&j->agreed);
     if (!l->stands)
         return false;
@@ -336,13 +337,13 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
 
 /* The link lost a member some time before it began to wait. That member has probably restarted, and
  * would serve a new link. What is sent again on a new link gets the full timeout. */
-static bool is_worn(const struct link *l)
+static bool is_worn(const struct jury_link *l)
 {
     return l->broken_since_ns <= l->waits_since_ns - ms_to_ns(JURY_STALL_MS);
 }
 
 /* A new link would send these bytes again, behind the old ones. */
-static int64_t timeouts_count(const struct link *l)
+static int64_t timeouts_count(const struct jury_link *l)
 {
     size_t bytes = 0;
     for (uint64_t number = l->confirmed; number < l->sent; number++)
@@ -387,7 +388,7 @@ void jury_request(struct jury *j, struct slice bytes)
 }
 
 /* Concatenation merges SessionRequests. */
-static void join_waiting(struct link *l, struct buffer *b)
+static void join_waiting(struct jury_link *l, struct buffer *b)
 {
     do {
         struct slice next = fifo_front(&l->waiting);
@@ -399,7 +400,7 @@ static void join_waiting(struct link *l, struct buffer *b)
 
 static void pack(struct jury *j, const struct buffer *request)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     Coord__V1__LinkMessage m = COORD__V1__LINK_MESSAGE__INIT, *list[] = {&m};
     Coord__V1__SessionRequest whole = COORD__V1__SESSION_REQUEST__INIT;
     m.request = (ProtobufCBinaryData){request->length, request->data};
@@ -420,7 +421,7 @@ static void pack(struct jury *j, const struct buffer *request)
         &whole, buffer_extend(&j->message, coord__v1__session_request__get_packed_size(&whole)));
 }
 
-static bool may_send(const struct link *l)
+static bool may_send(const struct jury_link *l)
 {
     return l->over == NULL && l->direct == 0 && (l->sent == 0 || l->handed > 0) &&
            l->sent - l->confirmed < JURY_UNCONFIRMED_MAX;
@@ -428,7 +429,7 @@ static bool may_send(const struct link *l)
 
 bool jury_outgoing(struct jury *j, int64_t now_ns, struct slice *ret)
 {
-    struct link *l = &j->link;
+    struct jury_link *l = &j->link;
     fifo_recycle(&j->message);
     if (!may_send(l) || (l->request.length == 0 && fifo_bytes(&l->waiting) == 0))
         return false;

@@ -19,7 +19,7 @@ _Static_assert(VALUE_BYTES < 128, "a length takes one byte");
 const char service_name[] = "etcd";
 const struct own_workload own_workloads[] = {{NULL, NULL}};
 
-static struct link {
+static struct http2_link {
     int fd;
     nghttp2_session *session; /* owned */
 } links[LINKS_MAX + 1];
@@ -164,7 +164,7 @@ int link_fd(uint32_t link)
 /* Returns when the server's settings have arrived. */
 static bool link_open(uint32_t link, uint32_t server)
 {
-    struct link *l = &links[link];
+    struct http2_link *l = &links[link];
     nghttp2_session_callbacks *callbacks = NULL;
     l->fd = server_dial(server);
     if (l->fd < 0)

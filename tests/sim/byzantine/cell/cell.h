@@ -107,14 +107,14 @@ struct judge {
 enum { KEY_SETS_MAX = 8 };                  /* then the operator stops */
 
 /* An honest member's receipt for a REPLACE of the latest view, as the liars have heard it. */
-struct vouched {
+struct attested {
     struct blob *relay; /* owned; or NULL */
     uint64_t key_set, view;
     int64_t asked_ns; /* the operator's last request, on that member's clock */
 };
 
 struct replacing {
-    struct vouched vouched[BFT_MEMBERS];
+    struct attested attested[BFT_MEMBERS];
     int64_t gives_up_ns; /* NEVER_NS: the liars take part */
     uint64_t key_set;    /* that the operator is ending; 0: none */
     uint32_t member;

@@ -9,7 +9,7 @@ enum { EXPIRES_MS = 10000 };
 
 void giving_up_overhear(struct cell *c, const struct server *n, struct slice relay)
 {
-    struct vouched *v = &c->replacing.vouched[n->index];
+    struct attested *v = &c->replacing.attested[n->index];
     struct input in;
     struct body b;
 
@@ -20,7 +20,7 @@ void giving_up_overhear(struct cell *c, const struct server *n, struct slice rel
         if (input_decode(b.inputs[i], &in) && in.view != 0 &&
             (in.key_set > v->key_set || in.view > v->view)) {
             blob_unref(v->relay);
-            *v = (struct vouched){blob_copy(relay), in.key_set, in.view, v->asked_ns};
+            *v = (struct attested){blob_copy(relay), in.key_set, in.view, v->asked_ns};
         }
     }
     body_release(&b);
@@ -29,7 +29,7 @@ void giving_up_overhear(struct cell *c, const struct server *n, struct slice rel
 void giving_up_check(struct cell *c, const struct server *n, const struct replica_event *event)
 {
     const struct bft_replica *r = n->other;
-    struct vouched *v = &c->replacing.vouched[n->index];
+    struct attested *v = &c->replacing.attested[n->index];
     struct bft_status status = bft_replica_agreement(r);
 
     if (event->kind == REPLICA_EVENT_STREAM_MESSAGE && event->stream >= OPERATOR_STREAM)

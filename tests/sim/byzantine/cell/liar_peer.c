@@ -40,8 +40,8 @@ void gang_release(struct gang *g)
 }
 
 /* It claims to have applied everything. */
-static struct receipt vouch(struct cell *c, const struct bft_replica *r, uint32_t liar,
-                            const struct bft_hash *input)
+static struct receipt attest(struct cell *c, const struct bft_replica *r, uint32_t liar,
+                             const struct bft_hash *input)
 {
     struct bft_key_set key_set = r->signing;
     struct receipt w = {
@@ -81,7 +81,7 @@ static void add_input(struct cell *c, const struct bft_replica *r, struct scheme
     input_hash(&r->signing, input, hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (is_liar(c, m))
-            s->receipts[count++] = vouch(c, r, m, hash);
+            s->receipts[count++] = attest(c, r, m, hash);
     for (uint32_t i = 0; i < s->sources_count; i++) {
         for (uint32_t k = 0; k < s->sources[i].receipts_count; k++) {
             const struct receipt *w = &s->sources[i].receipts[k];
@@ -118,7 +118,7 @@ void liar_propose(struct server *n)
     for (uint32_t i = between(&c->random, 0, 2); i > 0; i--)
         add_source(&s, g->decided.bodies[between(&c->random, 0, HEARD_MAX - 1)]);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {
-        const struct vouched *v = &c->replacing.vouched[m];
+        const struct attested *v = &c->replacing.attested[m];
 
         if (v->key_set == r->key_set.number && v->view < bft_status(r->bft).view)
             add_source(&s, v->relay);
@@ -162,7 +162,7 @@ static void spread_input(struct cell *c, const struct server *n, const struct in
     input_hash(&r->signing, input, &hash);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
         if (is_liar(c, m))
-            receipts[b.receipts_count++] = vouch(c, r, m, &hash);
+            receipts[b.receipts_count++] = attest(c, r, m, &hash);
     body = body_encode(&b);
     buffer_clear(&bytes);
     buffer_put_u8(&bytes, BFT_FRAME_INPUTS);

@@ -157,7 +157,7 @@ static void end(struct cell *c, struct outcome *ret)
     for (uint32_t i = 0; i < SIM_CLIENTS_MAX; i++)
         jury_free(c->jurors[i].jury);
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
-        blob_unref(c->replacing.vouched[m].relay);
+        blob_unref(c->replacing.attested[m].relay);
     members_release(c);
     judge_release(&c->judge);
     gang_release(&c->gang);

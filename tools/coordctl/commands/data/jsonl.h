@@ -17,7 +17,7 @@ bool jsonl_parse(const char *data, size_t length, struct nodes *n, struct proble
  * replaces it in the text. False at a malformed \u escape, which cJSON would also read as NUL. */
 #define JSONL_NUL_MARK '\xff'
 bool jsonl_mark_nuls(char *text);
-/* Checks what nodes.h relies on, and returns NULL or the flaw. The cell checks the rest. */
+/* Checks what nodes.h relies on, and returns NULL or the error. The cell checks the rest. */
 const char *jsonl_check_path(const char *path);
 
 #endif

@@ -1,4 +1,4 @@
-/* door.c - accepts the connections of clients, up to the limit. */
+/* listener.c - accepts the connections of clients, up to the limit. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -24,7 +24,7 @@ static void admit(struct relay *r, int fd, const struct socket_address *from)
 
 static void on_listener(struct source *source, uint32_t events)
 {
-    struct door *d = container_of(source, struct door, source);
+    struct listening_socket *d = container_of(source, struct listening_socket, source);
     (void)events;
     for (int i = 0; i < ACCEPTS_MAX; i++) {
         struct socket_address from = {.length = sizeof from.as};
@@ -44,18 +44,18 @@ static void on_listener(struct source *source, uint32_t events)
 
 static void on_pause_over(struct timer *timer)
 {
-    struct door *d = container_of(timer, struct door, timer);
+    struct listening_socket *d = container_of(timer, struct listening_socket, timer);
     poller_modify(d->relay->poller, &d->source, EPOLLIN);
 }
 
-int doors_open(struct relay *r)
+int listening_open(struct relay *r)
 {
     int error = 0;
     for (uint32_t i = 0; i < r->listeners.count && error == 0; i++) {
-        struct door *d = &r->doors[i];
+        struct listening_socket *d = &r->sockets[i];
         /* A client that pauses keeps its connection for as long as its session. */
         const unsigned unlimited = 0;
-        *d = (struct door){.relay = r, .source = {r->listeners.fds[i], on_listener}};
+        *d = (struct listening_socket){.relay = r, .source = {r->listeners.fds[i], on_listener}};
         (void)setsockopt(d->source.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unlimited, sizeof unlimited);
         timer_init(&d->timer, &r->poller->timers, on_pause_over, NULL);
         error = poller_add(r->poller, &d->source, EPOLLIN);
@@ -63,9 +63,10 @@ int doors_open(struct relay *r)
     return error;
 }
 
-void doors_close(struct relay *r)
+void listening_close(struct relay *r)
 {
-    for (struct door *d = r->doors; d < r->doors + r->listeners.count && d->relay != NULL; d++) {
+    for (struct listening_socket *d = r->sockets;
+         d < r->sockets + r->listeners.count && d->relay != NULL; d++) {
         timer_cancel(&d->timer);
         poller_remove(r->poller, &d->source);
     }

@@ -1,5 +1,5 @@
-/* lookout.c - see lookout.h. */
-#include "libcoord/src/io/lookout.h"
+/* leader_watch.c - see leader_watch.h. */
+#include "libcoord/src/io/leader_watch.h"
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
@@ -23,13 +23,13 @@ static struct coord_client *client_of(struct lookout *l)
 
 /* ---- the mutex is held ---- */
 
-static int64_t backed_off_ns(const struct lookout_post *p, int64_t ms)
+static int64_t backed_off_ns(const struct leader_watch_post *p, int64_t ms)
 {
     int64_t doublings = ns_max((int64_t)p->failures_count - FREE_FAILURES, 0);
     return p->since_ns + (ms_to_ns(ms) << ns_min(doublings, DOUBLINGS_MAX));
 }
 
-static void hang_up(struct lookout *l, struct lookout_post *p)
+static void hang_up(struct lookout *l, struct leader_watch_post *p)
 {
     if (p->stream == NULL)
         return;
@@ -40,7 +40,7 @@ static void hang_up(struct lookout *l, struct lookout_post *p)
         conn_close_if_unused(p->follower);
 }
 
-static void pass_over(struct lookout *l, struct lookout_post *p)
+static void pass_over(struct lookout *l, struct leader_watch_post *p)
 {
     bool settled = p->stream != NULL && stream_has_server(p->stream) &&
                    now_ns() - p->since_ns >= ms_to_ns(SETTLED_MS);
@@ -50,15 +50,15 @@ static void pass_over(struct lookout *l, struct lookout_post *p)
     l->turn++;
 }
 
-static bool is_asked_by_other(const struct lookout *l, const struct lookout_post *p,
+static bool is_asked_by_other(const struct lookout *l, const struct leader_watch_post *p,
                               const struct conn *c)
 {
-    const struct lookout_post *other = &l->posts[p == l->posts ? 1 : 0];
+    const struct leader_watch_post *other = &l->posts[p == l->posts ? 1 : 0];
     return other->stream != NULL && other->follower == c;
 }
 
 /* A proxy's connection may end at the leader. NULL if there is no other server. */
-static struct conn *choose_follower(struct lookout *l, const struct lookout_post *p)
+static struct conn *choose_follower(struct lookout *l, const struct leader_watch_post *p)
 {
     struct address_list endpoints;
     struct conn *failed = NULL;
@@ -83,7 +83,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes);
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
 
 /* The new stream begins before the old one ends, so that they can share a connection. */
-static void ask(struct lookout *l, struct lookout_post *p)
+static void ask(struct lookout *l, struct leader_watch_post *p)
 {
     uint8_t packed[32];
     static const struct stream_calls calls = {.method = "/coord.v1.Coord/KeepAlive",
@@ -108,7 +108,7 @@ static void ask(struct lookout *l, struct lookout_post *p)
 }
 
 /* When the next follower is asked, or the present one is given up. */
-static int64_t due_ns(struct lookout *l, const struct lookout_post *p)
+static int64_t due_ns(struct lookout *l, const struct leader_watch_post *p)
 {
     if (p->stream == NULL)
         return backed_off_ns(p, PAUSE_MS);
@@ -121,11 +121,11 @@ static void advance(struct lookout *l)
 {
     int64_t until_ns = l->sessions_count > 0 ? NEVER_NS : l->wanted_until_ns;
     if (l->closed || until_ns <= now_ns()) {
-        for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++)
+        for (struct leader_watch_post *p = l->posts; p < l->posts + LEADER_WATCH_POSTS; p++)
             hang_up(l, p);
         return;
     }
-    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++) {
+    for (struct leader_watch_post *p = l->posts; p < l->posts + LEADER_WATCH_POSTS; p++) {
         if (due_ns(l, p) <= now_ns()) {
             if (p->stream == NULL)
                 ask(l, p);
@@ -142,7 +142,7 @@ static void set_leader(struct lookout *l, uint64_t term, struct conn *leader)
     l->term = term;
     l->leader = leader;
     l->awaited = NULL;
-    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++)
+    for (struct leader_watch_post *p = l->posts; p < l->posts + LEADER_WATCH_POSTS; p++)
         p->failures_count = 0;
 }
 
@@ -153,7 +153,8 @@ static void tell_sessions(struct coord_client *c)
     pthread_mutex_unlock(&c->mutex);
 }
 
-static void take_answer(struct lookout *l, struct lookout_post *p, const Coord__V1__Redirect *r)
+static void take_answer(struct lookout *l, struct leader_watch_post *p,
+                        const Coord__V1__Redirect *r)
 {
     struct conn *leader =
         r != NULL && r->term > p->after_term ? conn_get(client_of(l), r->address) : NULL;
@@ -175,7 +176,7 @@ static void take_answer(struct lookout *l, struct lookout_post *p, const Coord__
 static void answered(struct lookout *l, const struct stream *stream, const Coord__V1__Redirect *r)
 {
     pthread_mutex_lock(&l->mutex);
-    for (struct lookout_post *p = l->posts; p < l->posts + LOOKOUT_POSTS; p++) {
+    for (struct leader_watch_post *p = l->posts; p < l->posts + LEADER_WATCH_POSTS; p++) {
         if (p->stream == stream) {
             take_answer(l, p, r);
             advance(l);

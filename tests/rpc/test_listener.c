@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coordd/net/door.h"
+#include "coordd/net/listener.h"
 #include "libcoord/base/check.h"
 #include "tests/rpc/secure.h"
 #include "tests/support/ports.h"
@@ -20,7 +20,8 @@
 
 enum {
     WAIT_MS_MAX = 10000,
-    WAVE = 50, /* handshakes that end within DOOR_SILENT_MS on a busy machine with a sanitizer */
+    WAVE =
+        50, /* handshakes that end within LISTENER_SILENT_MS on a busy machine with a sanitizer */
     LOOPBACK = 0x7f000001,
     NEIGHBOUR = 0x7f000002, /* another client */
 };
@@ -30,7 +31,7 @@ struct fixture {
     struct door *door;
     uint16_t port;
     atomic_int passed, shortages;
-    atomic_bool stalled; /* the door's thread stays in on_pass */
+    atomic_bool stalled; /* the listener's thread stays in on_pass */
 };
 
 static void on_pass(void *context, int fd)
@@ -95,7 +96,7 @@ static bool comes_to(atomic_int *what, int count)
     return atomic_load(what) == count;
 }
 
-static void test_door__who_speaks_http2_is_passed_on(void)
+static void test_listener__who_speaks_http2_is_passed_on(void)
 {
     struct fixture f;
     fixture_open(&f);
@@ -110,7 +111,7 @@ static void test_door__who_speaks_http2_is_passed_on(void)
     door_close(f.door);
 }
 
-static void test_door__who_speaks_something_else_is_hung_up_on(void)
+static void test_listener__who_speaks_something_else_is_hung_up_on(void)
 {
     static const char *const others[] = {"GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01", "PRI * HTTP/3"};
     struct fixture f;
@@ -125,20 +126,20 @@ static void test_door__who_speaks_something_else_is_hung_up_on(void)
     door_close(f.door);
 }
 
-static void test_door__who_says_nothing_is_hung_up_on(void)
+static void test_listener__who_says_nothing_is_hung_up_on(void)
 {
     struct fixture f;
     fixture_open(&f);
     int fd = caller(&f, LOOPBACK);
     say(fd, preface, 1);
-    CU_ASSERT_FALSE(is_hung_up_on(fd, DOOR_SILENT_MS / 5));
+    CU_ASSERT_FALSE(is_hung_up_on(fd, LISTENER_SILENT_MS / 5));
     CU_ASSERT_TRUE(is_hung_up_on(fd, WAIT_MS_MAX));
     (void)close(fd);
     door_close(f.door);
 }
 
 /* As after SIGSTOP, the thread sees the expired deadline before it sees the event. */
-static void test_door__a_preface_sent_during_a_stall_is_accepted(void)
+static void test_listener__a_preface_sent_during_a_stall_is_accepted(void)
 {
     struct fixture f;
     fixture_open(&f);
@@ -147,7 +148,7 @@ static void test_door__a_preface_sent_during_a_stall_is_accepted(void)
     say(stalling, preface, sizeof preface - 1);
     CU_ASSERT_TRUE(comes_to(&f.passed, 1));
     say(waiting, preface, sizeof preface - 1);
-    CU_ASSERT_FALSE(is_hung_up_on(waiting, DOOR_SILENT_MS));
+    CU_ASSERT_FALSE(is_hung_up_on(waiting, LISTENER_SILENT_MS));
     atomic_store(&f.stalled, false);
     CU_ASSERT_TRUE(comes_to(&f.passed, 2));
     (void)close(waiting);
@@ -156,30 +157,30 @@ static void test_door__a_preface_sent_during_a_stall_is_accepted(void)
 }
 
 /* Of many silent ones the oldest goes, but not for the crowd of somebody else. */
-static void test_door__a_crowd_of_silent_ones_keeps_nobody_out(void)
+static void test_listener__a_crowd_of_silent_ones_keeps_nobody_out(void)
 {
     struct rlimit files;
-    static int crowd[DOOR_SILENT_MAX];
+    static int crowd[LISTENER_SILENT_MAX];
     struct fixture f;
     CU_ASSERT_EQUAL(getrlimit(RLIMIT_NOFILE, &files), 0);
     files.rlim_cur = files.rlim_max;
     CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &files), 0);
     fixture_open(&f);
     int neighbour = caller(&f, NEIGHBOUR);
-    for (int i = 0; i < DOOR_SILENT_MAX; i++)
+    for (int i = 0; i < LISTENER_SILENT_MAX; i++)
         crowd[i] = caller(&f, LOOPBACK);
     CU_ASSERT_TRUE(is_hung_up_on(crowd[0], WAIT_MS_MAX));
     CU_ASSERT_FALSE(is_hung_up_on(crowd[1], 0));
     say(neighbour, preface, sizeof preface - 1);
     CU_ASSERT_TRUE(comes_to(&f.passed, 1));
     (void)close(neighbour);
-    for (int i = 0; i < DOOR_SILENT_MAX; i++)
+    for (int i = 0; i < LISTENER_SILENT_MAX; i++)
         (void)close(crowd[i]);
     door_close(f.door);
 }
 
 /* Which is what is left for members and files. */
-static void test_door__the_last_descriptors_are_not_for_clients(void)
+static void test_listener__the_last_descriptors_are_not_for_clients(void)
 {
     struct rlimit before;
     struct fixture f;
@@ -205,7 +206,7 @@ static void test_door__the_last_descriptors_are_not_for_clients(void)
     door_close(f.door);
 }
 
-static void test_door__a_certificate_gives_a_name_or_a_reason(void)
+static void test_listener__a_certificate_gives_a_name_or_a_reason(void)
 {
     char longest[TLS_NAME_BYTES], too_long[TLS_NAME_BYTES + 1];
     (void)snprintf(longest, sizeof longest, "a://%0251d", 0);
@@ -246,7 +247,7 @@ static void test_door__a_certificate_gives_a_name_or_a_reason(void)
     secure_free(s);
 }
 
-static void test_door__a_link_needs_the_certificate_of_its_member(void)
+static void test_listener__a_link_needs_the_certificate_of_its_member(void)
 {
     static const char *const methods[] = {"/coord.v1.Replica/Link", "/coord.v1.Replica/CallBack"};
     static const char *const found[] = {"has that of alice", "has that of member:2", "has none"};
@@ -268,7 +269,7 @@ static void test_door__a_link_needs_the_certificate_of_its_member(void)
     secure_free(s);
 }
 
-static void test_door__a_renewal_counts_only_when_it_is_complete(void)
+static void test_listener__a_renewal_counts_only_when_it_is_complete(void)
 {
     struct secure *s = secure_new();
     struct client standing;
@@ -295,7 +296,7 @@ static bool admits_alice(void *secure)
     return strcmp(secure_visit(secure, "alice"), "alice") == 0;
 }
 
-static void test_door__the_connection_limit_spares_members(void)
+static void test_listener__the_connection_limit_spares_members(void)
 {
     struct secure *s = secure_new();
     struct client plain;
@@ -313,7 +314,7 @@ static void test_door__the_connection_limit_spares_members(void)
 }
 
 /* The client's polling also reads the server's sockets, so gRPC sees the end before the server. */
-static void test_door__a_held_call_keeps_its_descriptor_and_principal(void)
+static void test_listener__a_held_call_keeps_its_descriptor_and_principal(void)
 {
     struct secure *s = secure_new();
     struct client c;
@@ -357,7 +358,7 @@ static void shake_hands_at_once(const struct secure *s)
 
 /* No lease can end for handshakes that the network thread takes no part in: it stands still here.
  * test_tls_server.py shows it for a real leader, with all 300 at once. */
-static void test_door__300_handshakes_need_nothing_of_the_network_thread(void)
+static void test_listener__300_handshakes_need_nothing_of_the_network_thread(void)
 {
     enum { COUNT = 300 };
     struct secure *s = secure_new();
@@ -370,18 +371,18 @@ static void test_door__300_handshakes_need_nothing_of_the_network_thread(void)
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_door__who_speaks_http2_is_passed_on),
-        TEST(test_door__who_speaks_something_else_is_hung_up_on),
-        TEST(test_door__who_says_nothing_is_hung_up_on),
-        TEST(test_door__a_preface_sent_during_a_stall_is_accepted),
-        TEST(test_door__a_crowd_of_silent_ones_keeps_nobody_out),
-        TEST(test_door__the_last_descriptors_are_not_for_clients),
-        TEST(test_door__a_certificate_gives_a_name_or_a_reason),
-        TEST(test_door__a_link_needs_the_certificate_of_its_member),
-        TEST(test_door__a_renewal_counts_only_when_it_is_complete),
-        TEST(test_door__the_connection_limit_spares_members),
-        TEST(test_door__a_held_call_keeps_its_descriptor_and_principal),
-        TEST(test_door__300_handshakes_need_nothing_of_the_network_thread),
+        TEST(test_listener__who_speaks_http2_is_passed_on),
+        TEST(test_listener__who_speaks_something_else_is_hung_up_on),
+        TEST(test_listener__who_says_nothing_is_hung_up_on),
+        TEST(test_listener__a_preface_sent_during_a_stall_is_accepted),
+        TEST(test_listener__a_crowd_of_silent_ones_keeps_nobody_out),
+        TEST(test_listener__the_last_descriptors_are_not_for_clients),
+        TEST(test_listener__a_certificate_gives_a_name_or_a_reason),
+        TEST(test_listener__a_link_needs_the_certificate_of_its_member),
+        TEST(test_listener__a_renewal_counts_only_when_it_is_complete),
+        TEST(test_listener__the_connection_limit_spares_members),
+        TEST(test_listener__a_held_call_keeps_its_descriptor_and_principal),
+        TEST(test_listener__300_handshakes_need_nothing_of_the_network_thread),
     };
-    return run_suite("door", cases, sizeof cases / sizeof cases[0], argc, argv);
+    return run_suite("listener", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -1,9 +1,9 @@
-/* figures.h - a copy of a replica's counters and gauges, for metrics.
+/* stats.h - a copy of a replica's counters and gauges, for metrics.
  *
  * Nothing depends on them. Taking the copy visits the members, the quotas and locks with waiters,
  * but no session, node or watch. Counters start at 0 with the replica. Pure. */
-#ifndef COORD_REPLICA_FIGURES_H
-#define COORD_REPLICA_FIGURES_H
+#ifndef COORD_REPLICA_STATS_H
+#define COORD_REPLICA_STATS_H
 
 #include "coordd/contract/cell_config.h"
 #include "coordd/state/quota.h"
@@ -13,7 +13,7 @@
 struct engine;
 struct service;
 
-struct peer_figures {
+struct peer_stats {
     uint32_t id;
     bool linked;
     /* Only if `leads`. The round trips are those of this term. */
@@ -22,13 +22,13 @@ struct peer_figures {
     struct histogram round_trips;
 };
 
-struct replica_figures {
+struct replica_stats {
     bool leads;
     uint64_t epoch, elections, leader_changes;
     uint32_t level, voters_count;
     uint32_t voters_alive;  /* only if `leads` */
     int failures_tolerated; /* likewise */
-    struct peer_figures peers[CELL_MEMBERS_MAX];
+    struct peer_stats peers[CELL_MEMBERS_MAX];
     uint32_t peers_count;
     bool byzantine; /* else the next two are 0 */
     uint64_t view;
@@ -50,8 +50,8 @@ struct replica_figures {
 };
 
 /* Between steps. */
-void replica_figures(const struct engine *e, struct replica_figures *ret);
-/* The figures of clients, the state and backups. All others are set to 0. */
-void figures_of_service(const struct service *sv, struct replica_figures *ret);
+void replica_stats(const struct engine *e, struct replica_stats *ret);
+/* The stats of clients, the state and backups. All others are set to 0. */
+void stats_of_service(const struct service *sv, struct replica_stats *ret);
 
 #endif

@@ -1,10 +1,10 @@
-/* door.c - the thread that takes new connections.
+/* listener.c - the thread that takes new connections.
  *
  * gRPC's own listener gives up a port for ever once the system had no file descriptor for
  * a moment (CVE-2023-4785). So gRPC listens nowhere; it is handed connected sockets.
  * callers.c takes each connection from accept to gRPC. */
 #define _GNU_SOURCE
-#include "coordd/net/door.h"
+#include "coordd/net/listener.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -56,7 +56,7 @@ static void tell_short(struct door *d)
     int64_t now_ns = rpc_now_ns();
     if (now_ns < d->quiet_until_ns)
         return;
-    d->quiet_until_ns = now_ns + ms_to_ns(DOOR_QUIET_MS);
+    d->quiet_until_ns = now_ns + ms_to_ns(LISTENER_QUIET_MS);
     d->calls.is_short(d->context);
 }
 
@@ -92,7 +92,7 @@ static bool take_in(struct door *d, int listener)
         int error = errno;
         if (is_shortage(error)) {
             tell_short(d);
-            d->pause_until_ns = rpc_now_ns() + ms_to_ns(DOOR_PAUSE_MS);
+            d->pause_until_ns = rpc_now_ns() + ms_to_ns(LISTENER_PAUSE_MS);
             watch_listeners(d, EPOLL_CTL_MOD, 0);
         }
         return error != EAGAIN && !is_shortage(error); /* else it is about who called */

@@ -1,4 +1,4 @@
-/* session_lookout.c - leaves a silent leader as soon as it has a successor.
+/* session_leader_watch.c - leaves a silent leader as soon as it has a successor.
  *
  * A session cannot tell a dead machine from a slow leader, or from a lock that stays held. So one
  * that waits in silence keeps its link, and has a follower asked for the leader of a later term.

@@ -1,5 +1,5 @@
-/* lookout.c - see lookout.h. */
-#include "tests/sim/lookout.h"
+/* leader_watch.c - see leader_watch.h. */
+#include "tests/sim/leader_watch.h"
 
 #include <inttypes.h>
 

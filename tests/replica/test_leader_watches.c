@@ -1,4 +1,4 @@
-/* test_lookouts.c - a client asks a follower for the next leader. */
+/* test_leader_watches.c - a client asks a follower for the next leader. */
 #include <CUnit/CUnit.h>
 
 #include "tests/replica/cell.h"
@@ -51,7 +51,7 @@ static void expect_named(uint64_t stream, int i)
     coord__v1__keep_alive_reply__free_unpacked(reply, NULL);
 }
 
-static void test_lookouts__every_follower_is_quiet_until_it_knows_the_successor(void)
+static void test_leader_watches__every_follower_is_quiet_until_it_knows_the_successor(void)
 {
     uint64_t streams[CELL_MEMBERS];
 
@@ -69,7 +69,7 @@ static void test_lookouts__every_follower_is_quiet_until_it_knows_the_successor(
     cell_free(c);
 }
 
-static void test_lookouts__the_leader_and_a_follower_with_news_answer_at_once(void)
+static void test_leader_watches__the_leader_and_a_follower_with_news_answer_at_once(void)
 {
     found();
     expect_named(ask(leader, term_of(leader)), leader);
@@ -77,7 +77,7 @@ static void test_lookouts__the_leader_and_a_follower_with_news_answer_at_once(vo
     cell_free(c);
 }
 
-static void test_lookouts__a_follower_that_is_cut_off_sends_its_clients_away(void)
+static void test_leader_watches__a_follower_that_is_cut_off_sends_its_clients_away(void)
 {
     found();
     uint64_t stream = ask(follower, term_of(leader));
@@ -91,9 +91,9 @@ static void test_lookouts__a_follower_that_is_cut_off_sends_its_clients_away(voi
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_lookouts__every_follower_is_quiet_until_it_knows_the_successor),
-        TEST(test_lookouts__the_leader_and_a_follower_with_news_answer_at_once),
-        TEST(test_lookouts__a_follower_that_is_cut_off_sends_its_clients_away),
+        TEST(test_leader_watches__every_follower_is_quiet_until_it_knows_the_successor),
+        TEST(test_leader_watches__the_leader_and_a_follower_with_news_answer_at_once),
+        TEST(test_leader_watches__a_follower_that_is_cut_off_sends_its_clients_away),
     };
-    return run_suite("lookouts", cases, sizeof cases / sizeof cases[0], argc, argv);
+    return run_suite("leader watches", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

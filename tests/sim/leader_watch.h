@@ -1,8 +1,8 @@
-/* lookout.h - a client's stream to another server, which names the next leader.
+/* leader_watch.h - a client's stream to another server, which names the next leader.
  *
- * It stands for libcoord/src/io/lookout.c, and suffers the faults of every channel. */
-#ifndef TESTS_SIM_LOOKOUT_H
-#define TESTS_SIM_LOOKOUT_H
+ * It stands for libcoord/src/io/leader_watch.c, and suffers the faults of every channel. */
+#ifndef TESTS_SIM_LEADER_WATCH_H
+#define TESTS_SIM_LEADER_WATCH_H
 
 #include <stdbool.h>
 #include <stdint.h>

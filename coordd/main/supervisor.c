@@ -1,6 +1,6 @@
-/* keeper.c - see keeper.h. */
+/* supervisor.c - see supervisor.h. */
 #define _GNU_SOURCE
-#include "coordd/main/keeper.h"
+#include "coordd/main/supervisor.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,7 +20,7 @@
 enum { LOOK_MS = 500, WAIT_MS = 5, STOP_MS = 5000 };
 
 /* Runs `errand` on the network thread. False: the process ends instead. */
-static bool hand_over(struct process *p, struct keeper *k, keeper_errand *errand)
+static bool hand_over(struct process *p, struct supervisor *k, supervisor_errand *errand)
 {
     k->errand = errand;
     while (k->errand != NULL && !p->is_ending)
@@ -90,12 +90,12 @@ static void open_or_fail(void *cell)
         host_fail(c->host, status);
 }
 
-/* ---- a cell's keeper ---- */
+/* ---- a cell's supervisor ---- */
 
 static void stop(struct process_cell *c)
 {
-    if (hand_over(c->process, &c->keeper, step_down) &&
-        hand_over(c->process, &c->keeper, disconnect) && host_fault(c->host) == 0)
+    if (hand_over(c->process, &c->supervisor, step_down) &&
+        hand_over(c->process, &c->supervisor, disconnect) && host_fault(c->host) == 0)
         cell_close(c);
     LOG_INFO("stopped", log_text("cell", c->name), log_text("dir", c->dir));
 }
@@ -103,13 +103,13 @@ static void stop(struct process_cell *c)
 static void start(struct process_cell *c)
 {
     struct process *p = c->process;
-    if (c->is_loaded && !hand_over(p, &c->keeper, disconnect))
+    if (c->is_loaded && !hand_over(p, &c->supervisor, disconnect))
         return;
     cell_read_settings(c);
-    if (!hand_over(p, &c->keeper, renew))
+    if (!hand_over(p, &c->supervisor, renew))
         return;
     cell_load(c);
-    if (c->status == COORDD_EXIT_OK && !hand_over(p, &c->keeper, admit))
+    if (c->status == COORDD_EXIT_OK && !hand_over(p, &c->supervisor, admit))
         return;
     if (c->status == COORDD_EXIT_OK) {
         default_cell_record(c);
@@ -117,7 +117,7 @@ static void start(struct process_cell *c)
     } else if (!c->is_closed && host_fault(c->host) == 0) {
         cell_close(c);
     }
-    (void)hand_over(p, &c->keeper, open_or_fail);
+    (void)hand_over(p, &c->supervisor, open_or_fail);
 }
 
 /* A failed start is repeated only on request, or when the directory gets a member. False: the
@@ -134,7 +134,7 @@ static bool follow_directory(struct process_cell *c)
         if (c->is_loaded)
             stop(c);
         if (c->wish != c->next_wish)
-            (void)hand_over(c->process, &c->keeper, take_wish);
+            (void)hand_over(c->process, &c->supervisor, take_wish);
     } else if (!runs && (is_asked || c->wish == CELL_STOP || (has_member && !c->had_member))) {
         if (!is_asked && cell_is_locked(c->dir))
             return true; /* a command is still writing it */
@@ -153,13 +153,13 @@ static void *keep_cell(void *cell)
     struct process_cell *c = cell;
     while (follow_directory(c) && rest(c->process))
         continue;
-    c->keeper.has_ended = true;
+    c->supervisor.has_ended = true;
     return NULL;
 }
 
 /* ---- cells_dir ---- */
 
-static void join(struct keeper *k)
+static void join(struct supervisor *k)
 {
     if (k->is_started)
         (void)pthread_join(k->thread, NULL);
@@ -171,7 +171,7 @@ static void join(struct keeper *k)
 static bool is_kept(const struct process *p, const char *dir)
 {
     for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++)
-        if (!c->keeper.has_ended && strcmp(c->dir, dir) == 0)
+        if (!c->supervisor.has_ended && strcmp(c->dir, dir) == 0)
             return true;
     return false;
 }
@@ -180,7 +180,7 @@ static void add_found(void *process)
 {
     struct process *p = process;
     struct process_cell *c = p->cells;
-    while (c < p->cells + p->count && !c->keeper.has_ended)
+    while (c < p->cells + p->count && !c->supervisor.has_ended)
         c++;
     bool is_full = c == p->cells + PORT_CELLS_MAX;
     if (is_full && !p->is_full)
@@ -189,7 +189,7 @@ static void add_found(void *process)
     p->is_full = is_full;
     if (is_full)
         return;
-    join(&c->keeper);
+    join(&c->supervisor);
     if (c->host == NULL && !process_add(p, p->config))
         return;
     free(c->dir);
@@ -242,7 +242,7 @@ static void resolve_parent(struct process_cell *c)
     free(name);
 }
 
-int keepers_find_cells(struct process *p)
+int supervisors_find_cells(struct process *p)
 {
     if (p->config->cells_dir[0] == '\0')
         return COORDD_EXIT_OK;
@@ -258,9 +258,9 @@ int keepers_find_cells(struct process *p)
 
 /* ---- the network thread ---- */
 
-static void attend(struct keeper *k, void *(*run)(void *), void *context)
+static void attend(struct supervisor *k, void *(*run)(void *), void *context)
 {
-    keeper_errand *errand = k->errand;
+    supervisor_errand *errand = k->errand;
     if (!k->is_started)
         k->is_started = thread_start(&k->thread, "coordd-keeper", run, context);
     if (errand != NULL) {
@@ -274,10 +274,10 @@ void keepers_look(struct process *p)
     if (p->cells_dir != NULL)
         attend(&p->finder, keep_finding, p);
     for (uint32_t i = 0; i < p->count && process_is_shared(p); i++)
-        attend(&p->cells[i].keeper, keep_cell, &p->cells[i]);
+        attend(&p->cells[i].supervisor, keep_cell, &p->cells[i]);
 }
 
-static bool await_end(struct process *p, struct keeper *k, int64_t until_ns)
+static bool await_end(struct process *p, struct supervisor *k, int64_t until_ns)
 {
     while (k->is_started && !k->has_ended && clock_now_ns() < until_ns)
         (void)poll(NULL, 0, WAIT_MS);
@@ -295,6 +295,6 @@ void keepers_stop(struct process *p)
     (void)eventfd_write(p->ending_fd, 1);
     (void)await_end(p, &p->finder, until_ns);
     for (struct process_cell *c = p->cells; c < p->cells + p->count; c++)
-        if (!await_end(p, &c->keeper, until_ns))
+        if (!await_end(p, &c->supervisor, until_ns))
             host_fail(c->host, COORDD_EXIT_DISK_HUNG);
 }

@@ -1,6 +1,6 @@
-/* census.c - see census.h. */
+/* process_list.c - see process_list.h. */
 #define _GNU_SOURCE
-#include "libcoord/src/guard/census.h"
+#include "libcoord/src/guard/process_list.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -72,7 +72,7 @@ static void add(struct census *c, pid_t listed, pid_t pid)
         buffer_put(&c->list, &p, sizeof(p));
 }
 
-void census_init(struct census *c)
+void process_list_init(struct census *c)
 {
     pid_t own[PID_LEVELS_MAX] = {getpid()};
     size_t levels = pids_read("/proc/self/status", own);
@@ -104,7 +104,7 @@ static pid_t next_number(struct census *c, DIR *directory)
     return 0;
 }
 
-void census_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other)
+void process_list_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other)
 {
     DIR *proc = opened(c, opendir("/proc"));
     for (pid_t listed; (listed = next_number(c, proc)) != 0;) {
@@ -117,9 +117,9 @@ void census_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t 
     }
 }
 
-void census_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id)
+void process_list_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id)
 {
-    census_add_either(c, id_of, id, id);
+    process_list_add_either(c, id_of, id, id);
 }
 
 static void add_children(struct census *c, pid_t listed)
@@ -157,7 +157,7 @@ static void move_children(struct census *c, const struct census *all, pid_t list
 }
 
 /* A kernel without CONFIG_PROC_CHILDREN lists no children. Then all processes are read once. */
-void census_add_descendants(struct census *c)
+void process_list_add_descendants(struct census *c)
 {
     struct census all = *c;
     add_children(c, c->self.listed);
@@ -179,7 +179,7 @@ void census_add_descendants(struct census *c)
     census_release(&all);
 }
 
-uint64_t census_start_ticks(const struct process *p)
+uint64_t process_list_start_ticks(const struct process *p)
 {
     enum { FIELDS_AFTER_NAME = 20 }; /* proc_pid_stat(5) */
     char stat[TEXT_BYTES];

@@ -1,7 +1,7 @@
-/* door.h - takes new connections, and passes on those that are admitted. Only coordd/rpc
+/* listener.h - takes new connections, and passes on those that are admitted. Only coordd/rpc
  * includes it. */
-#ifndef COORD_NET_DOOR_H
-#define COORD_NET_DOOR_H
+#ifndef COORD_NET_LISTENER_H
+#define COORD_NET_LISTENER_H
 
 #include "coordd/daemon/listen.h"
 #include "coordd/net/admission.h"
@@ -10,14 +10,14 @@
 enum {
     /* Connections that are not admitted yet. At the bound the oldest goes, but first
      * of all one of whoever has more than its share, a /64 of IPv6 or an address of IPv4. */
-    DOOR_SILENT_MAX = 1024,
-    DOOR_SHARE = 64,
-    DOOR_SILENT_MS = 5000,
+    LISTENER_SILENT_MAX = 1024,
+    LISTENER_SHARE = 64,
+    LISTENER_SILENT_MS = 5000,
     /* Handshakes that wait for a thread. At the bound new connections stay in the listen queue. */
-    DOOR_HANDSHAKES_MAX = 512,
+    LISTENER_HANDSHAKES_MAX = 512,
     /* How long nobody is taken in after the system had no descriptor at all. */
-    DOOR_PAUSE_MS = 100,
-    DOOR_QUIET_MS = 60000, /* between two words about that */
+    LISTENER_PAUSE_MS = 100,
+    LISTENER_QUIET_MS = 60000, /* between two words about that */
 };
 
 struct door;
@@ -26,7 +26,7 @@ struct door_calls {
     /* Takes over a connected socket, which connection_find knows. */
     void (*pass)(void *context, int fd);
     /* There are too few descriptors for new connections: told at once, then each
-     * DOOR_QUIET_MS. */
+     * LISTENER_QUIET_MS. */
     void (*is_short)(void *context);
     rpc_take_refusal *refused; /* may be NULL */
     struct admission admission;

@@ -1,10 +1,10 @@
-/* lookout.h - a client's streams to followers, on which it learns of the next leader.
+/* leader_watch.h - a client's streams to followers, on which it learns of the next leader.
  *
- * They stand while any session looks out (session/session_lookout.c). All sessions of the client
- * get the news with their next TIME. Any thread may call these functions, also under
+ * They stand while any session watches for a leader (session/session_leader_watch.c). All sessions
+ * of the client get the news with their next TIME. Any thread may call these functions, also under
  * session.mutex; only the polling thread opens a stream. */
-#ifndef LIBCOORD_LOOKOUT_H
-#define LIBCOORD_LOOKOUT_H
+#ifndef LIBCOORD_LEADER_WATCH_H
+#define LIBCOORD_LEADER_WATCH_H
 
 #include <stdbool.h>
 
@@ -13,9 +13,9 @@
 struct coord_client;
 
 /* A cell of five survives the loss of its leader and one follower, so two are asked. */
-enum { LOOKOUT_POSTS = 2 };
+enum { LEADER_WATCH_POSTS = 2 };
 
-struct lookout_post {
+struct leader_watch_post {
     struct stream *stream;   /* owned, or NULL */
     struct conn *follower;   /* of `stream`; borrowed */
     uint64_t after_term;     /* of its request */
@@ -34,7 +34,7 @@ struct lookout {
     struct conn *leader;  /* of that term */
     struct conn *awaited; /* by the session that began to look out last */
     uint32_t turn;        /* in the client's endpoints */
-    struct lookout_post posts[LOOKOUT_POSTS];
+    struct leader_watch_post posts[LEADER_WATCH_POSTS];
 };
 
 void lookout_init(struct coord_client *c);

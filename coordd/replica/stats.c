@@ -1,10 +1,10 @@
-/* figures.c - see figures.h. */
-#include "coordd/replica/figures.h"
+/* stats.c - see stats.h. */
+#include "coordd/replica/stats.h"
 
 #include "coordd/replica/inner.h"
 #include "coordd/state/lock.h"
 
-static void copy_members(const struct replica *r, struct replica_figures *f)
+static void copy_members(const struct replica *r, struct replica_stats *f)
 {
     const struct cell_config *list = replica_members(r);
     uint32_t servers = cell_servers(list);
@@ -22,21 +22,21 @@ static void copy_members(const struct replica *r, struct replica_figures *f)
         f->voters_alive += m->role == MEMBER_VOTER && peer.alive;
         if (m->id == r->config.self)
             continue;
-        struct peer_figures *to = &f->peers[f->peers_count++];
+        struct peer_stats *to = &f->peers[f->peers_count++];
 
-        *to = (struct peer_figures){.id = m->id,
-                                    .linked = peer.linked,
-                                    .alive = peer.alive,
-                                    .votes = m->role == MEMBER_VOTER,
-                                    .counts = (mesh.counting >> i & 1) != 0,
-                                    .behind = peer.behind};
+        *to = (struct peer_stats){.id = m->id,
+                                  .linked = peer.linked,
+                                  .alive = peer.alive,
+                                  .votes = m->role == MEMBER_VOTER,
+                                  .counts = (mesh.counting >> i & 1) != 0,
+                                  .behind = peer.behind};
         if (peer.round_trips != NULL)
             to->round_trips = *peer.round_trips;
     }
     f->failures_tolerated = mesh_failures_tolerated(&mesh, f->voters_count / 2 + 1);
 }
 
-static void copy_requests(const struct service *sv, struct replica_figures *f)
+static void copy_requests(const struct service *sv, struct replica_stats *f)
 {
     const struct activity *a = &sv->activity;
 
@@ -57,7 +57,7 @@ static void copy_requests(const struct service *sv, struct replica_figures *f)
 }
 
 /* A limit of 0 forbids something, and is not a quota that fills up. */
-static void copy_quotas(const struct service *sv, struct replica_figures *f)
+static void copy_quotas(const struct service *sv, struct replica_stats *f)
 {
     for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {
         for (const struct quota *q = quota_first(sv->state, scope); q != NULL; q = quota_next(q)) {
@@ -76,11 +76,11 @@ static void copy_quotas(const struct service *sv, struct replica_figures *f)
     }
 }
 
-void figures_of_service(const struct service *sv, struct replica_figures *ret)
+void stats_of_service(const struct service *sv, struct replica_stats *ret)
 {
     const struct backup_status *backups = sv->config->backups;
 
-    *ret = (struct replica_figures){
+    *ret = (struct replica_stats){
         .nodes = state_nodes_count(sv->state),
         .sessions = state_sessions_count(sv->state),
         .watches = sv->activity.watches,
@@ -96,11 +96,11 @@ void figures_of_service(const struct service *sv, struct replica_figures *ret)
     }
 }
 
-void replica_figures(const struct engine *e, struct replica_figures *ret)
+void replica_stats(const struct engine *e, struct replica_stats *ret)
 {
     const struct replica *r = replica_of(e);
 
-    figures_of_service(&r->service, ret);
+    stats_of_service(&r->service, ret);
     ret->leads = r->service.leading;
     ret->elections = r->counts.elections;
     ret->leader_changes = r->counts.leader_changes;

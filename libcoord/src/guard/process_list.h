@@ -1,11 +1,12 @@
-/* census.h - lists processes from /proc. A list is no snapshot: processes fork and exit meanwhile.
+/* process_list.h - lists processes from /proc. A list is no snapshot: processes fork and exit
+ * meanwhile.
  *
  * /proc may belong to an outer PID namespace, so a process has a listed pid and one for kill.
  *
  * Only `status` and `children` are read. A read of `cmdline` waits for the process's memory lock,
  * and one of `stat` for its exec, so both can wait for its disk. */
-#ifndef LIBCOORD_GUARD_CENSUS_H
-#define LIBCOORD_GUARD_CENSUS_H
+#ifndef LIBCOORD_GUARD_PROCESS_LIST_H
+#define LIBCOORD_GUARD_PROCESS_LIST_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,7 +21,7 @@ struct process {
     pid_t pid, group, session;     /* in our namespace */
     char name[PROCESS_NAME_BYTES]; /* empty if /proc hides it */
     bool is_dead;                  /* all its threads have ended */
-    size_t parent; /* its index, from census_add_descendants; SIZE_MAX for our own child */
+    size_t parent; /* its index, from process_list_add_descendants; SIZE_MAX for our own child */
     /* Set by descendants_sort. */
     bool is_guardian, is_in_job;
     bool is_nested; /* below another guardian */
@@ -36,7 +37,7 @@ struct census {
 };
 
 /* Starts with an empty list. */
-void census_init(struct census *c);
+void process_list_init(struct census *c);
 void census_release(struct census *c);
 /* False from until_ns on. */
 bool census_has_time(struct census *c);
@@ -44,13 +45,13 @@ bool census_has_time(struct census *c);
 struct process *census_at(const struct census *c, size_t index);
 
 /* Adds each process for which `id_of`, such as getsid or getpgid, returns `id`. */
-void census_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id);
+void process_list_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id);
 /* The same for two ids, in one pass. */
-void census_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other);
+void process_list_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other);
 /* Adds our descendants to an empty list, parents first. Only for a process that has children. */
-void census_add_descendants(struct census *c);
+void process_list_add_descendants(struct census *c);
 
 /* Since boot; 0 if /proc hides it. This call can block. */
-uint64_t census_start_ticks(const struct process *p);
+uint64_t process_list_start_ticks(const struct process *p);
 
 #endif

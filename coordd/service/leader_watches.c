@@ -1,4 +1,4 @@
-/* lookouts.c - clients that ask a follower for the next leader (AwaitLeader).
+/* leader_watches.c - clients that ask a follower for the next leader (AwaitLeader).
  *
  * A leader whose machine has died tells its clients nothing, so a follower does. A waiting stream
  * costs no message and no timer. It counts among the server's streams, which are bounded. A member
@@ -29,15 +29,15 @@ void lookouts_add(struct service *sv, struct client_stream *s, uint64_t after_te
     if (sv->leading || s->known_term > after_term)
         answer(sv, s);
     else
-        list_append(&sv->lookouts, &s->redirects);
+        list_append(&sv->leader_watches, &s->redirects);
 }
 
 static struct client_stream *oldest(const struct service *sv)
 {
-    return container_of_or_null(list_first(&sv->lookouts), struct client_stream, redirects);
+    return container_of_or_null(list_first(&sv->leader_watches), struct client_stream, redirects);
 }
 
-int64_t lookouts_wake_at(const struct service *sv)
+int64_t leader_watches_wake_at(const struct service *sv)
 {
     const struct client_stream *s = oldest(sv);
 
@@ -49,9 +49,9 @@ int64_t lookouts_wake_at(const struct service *sv)
                   status_leader_heard_ns(sv) + status_lease_ns(sv) + ms_to_ns(REDIRECT_WAIT_MS));
 }
 
-void lookouts_tick(struct service *sv)
+void leader_watches_tick(struct service *sv)
 {
-    while (lookouts_wake_at(sv) <= sv->now_ns && budget_left(&sv->budget)) {
+    while (leader_watches_wake_at(sv) <= sv->now_ns && budget_left(&sv->budget)) {
         struct client_stream *s = oldest(sv);
 
         list_remove(&s->redirects);

@@ -1,0 +1,19 @@
+/* supervisor.h - starts and stops the cells of a running process, as their directories ask
+ * (admin/cell_files.h), and finds new directories in cells_dir.
+ *
+ * Each directory has a thread, its supervisor, so that a hung disk holds up only its own cell. A
+ * supervisor does the work on the disk. It hands each change of the process to the network thread,
+ * and waits for it. These functions are for the network thread. */
+#ifndef COORD_MAIN_SUPERVISOR_H
+#define COORD_MAIN_SUPERVISOR_H
+
+#include "coordd/main/process.h"
+
+/* Before the start: adds the directories of cells_dir. Returns an exit status. */
+int supervisors_find_cells(struct process *p);
+/* Several times a second. */
+void keepers_look(struct process *p);
+/* A cell whose supervisor does not end in time gets a fault. */
+void keepers_stop(struct process *p);
+
+#endif
