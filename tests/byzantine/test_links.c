@@ -1,5 +1,5 @@
 /* test_links.c - one server's part in links: which messages count, and what is reported. */
-#include "coordd/byzantine/replica/blocks.h"
+#include "coordd/byzantine/replica/serving/blocks.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/byzantine/caller.h"

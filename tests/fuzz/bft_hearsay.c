@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "coord/v1/bft.pb-c.h"
-#include "coordd/byzantine/replica/catch_up_codec.h"
+#include "coordd/byzantine/replica/catch_up/catch_up_codec.h"
 #include "libcoord/base/plain_backup.h"
 #include "libcoord/src/byzantine/jury/proof.h"
 #include "tests/fuzz/fuzz.h"

@@ -3,7 +3,7 @@
  * An input's hash is its first byte, which also gives its stream and number. A signature is genuine
  * if its first byte is 0. */
 #include "coord/v1/bft.pb-c.h"
-#include "coordd/byzantine/replica/inputs.h"
+#include "coordd/byzantine/replica/inputs/inputs.h"
 #include "libcoord/base/units.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 /* inputs.c - inputs that nobody has sent, and receipts that are withheld. */
 #include "coord/v1/coord.pb-c.h"
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 #include "libcoord/base/units.h"
 #include "tests/liar/liar.h"
 

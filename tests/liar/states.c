@@ -1,5 +1,5 @@
 /* states.c - the lies about roots, states and backups. */
-#include "coordd/byzantine/replica/catch_up_codec.h"
+#include "coordd/byzantine/replica/catch_up/catch_up_codec.h"
 #include "coordd/contract/checkpoint_about.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/state/record.h"

@@ -8,7 +8,7 @@
 
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
-#include "coordd/byzantine/replica/key_set.h"
+#include "coordd/byzantine/replica/members/key_set.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/random.h"

@@ -1,34 +1,34 @@
 add_library(coord_bft_replica STATIC
     agreement.c
-    apply.c
-    asking.c
-    blocks.c
-    body.c
-    catch_up.c
-    catch_up_codec.c
-    clients.c
-    composing.c
-    ending.c
-    execute.c
-    fetching.c
-    hello.c
-    input.c
-    inputs.c
-    kept.c
-    key_set.c
-    lease_note.c
+    catch_up/catch_up.c
+    catch_up/catch_up_codec.c
+    catch_up/fetching.c
+    catch_up/roots.c
+    catch_up/skipping.c
+    inputs/body.c
+    inputs/composing.c
+    inputs/input.c
+    inputs/inputs.c
+    inputs/pool.c
+    inputs/receipts.c
     loading.c
-    pool.c
-    receipts.c
-    replace.c
+    members/asking.c
+    members/ending.c
+    members/hello.c
+    members/key_set.c
+    members/reconfiguration.c
+    members/replace.c
+    members/upgrade.c
     replica.c
-    reports.c
-    roots.c
-    serving.c
-    skipping.c
+    serving/apply.c
+    serving/blocks.c
+    serving/clients.c
+    serving/execute.c
+    serving/kept.c
+    serving/lease_note.c
+    serving/reports.c
+    serving/serving.c
     storing.c
-    reconfiguration.c
-    upgrade.c
     view.c
 )
 target_link_libraries(coord_bft_replica PUBLIC coord_bft coord_replica PRIVATE coord_flags)

@@ -20,12 +20,12 @@
 #define COORD_BFT_REPLICA_INNER_H
 
 #include "coordd/byzantine/replica/bft_replica.h"
-#include "coordd/byzantine/replica/blocks.h"
-#include "coordd/byzantine/replica/catch_up.h"
-#include "coordd/byzantine/replica/input.h"
-#include "coordd/byzantine/replica/kept.h"
-#include "coordd/byzantine/replica/reconfiguration.h"
-#include "coordd/byzantine/replica/upgrade.h"
+#include "coordd/byzantine/replica/catch_up/catch_up.h"
+#include "coordd/byzantine/replica/inputs/input.h"
+#include "coordd/byzantine/replica/members/reconfiguration.h"
+#include "coordd/byzantine/replica/members/upgrade.h"
+#include "coordd/byzantine/replica/serving/blocks.h"
+#include "coordd/byzantine/replica/serving/kept.h"
 #include "coordd/replica/engine.h"
 #include "coordd/service/link.h"
 #include "coordd/snapshot/snapshots.h"

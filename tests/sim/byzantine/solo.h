@@ -3,7 +3,7 @@
 #ifndef TESTS_SIM_BYZANTINE_SOLO_H
 #define TESTS_SIM_BYZANTINE_SOLO_H
 
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 #include "tests/sim/byzantine/keys.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/saver.h"

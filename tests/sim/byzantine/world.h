@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "coordd/byzantine/replica/inputs.h"
+#include "coordd/byzantine/replica/inputs/inputs.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/sim/byzantine/byzantine.h"

@@ -14,7 +14,7 @@
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
 
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 #include "libcoord/base/lthash.h"
 #include "libcoord/src/byzantine/jury/jury.h"
 #include "tests/sim/byzantine/keys.h"

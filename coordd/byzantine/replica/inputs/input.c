@@ -1,7 +1,7 @@
 /* input.c - see input.h. */
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 
-#include "coordd/byzantine/replica/key_set.h"
+#include "coordd/byzantine/replica/members/key_set.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/keep.h"
 #include "coordd/state/path.h"

@@ -7,7 +7,7 @@
 #ifndef COORD_BFT_REPLICA_POOL_H
 #define COORD_BFT_REPLICA_POOL_H
 
-#include "coordd/byzantine/replica/inputs.h"
+#include "coordd/byzantine/replica/inputs/inputs.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"

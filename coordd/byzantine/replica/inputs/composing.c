@@ -3,7 +3,7 @@
  * The servers' inputs come first. Clients' inputs are in a start-time fair queue (Goyal, Vin, Cheng
  * 1996), where each party has an equal share. A stream has one input there at a time, so the
  * streams of a party take turns. */
-#include "coordd/byzantine/replica/pool.h"
+#include "coordd/byzantine/replica/inputs/pool.h"
 
 enum {
     INPUT_FRAME_BYTES = 8,

@@ -17,7 +17,7 @@
 #ifndef COORD_BFT_REPLICA_INPUT_H
 #define COORD_BFT_REPLICA_INPUT_H
 
-#include "coordd/byzantine/replica/inputs.h"
+#include "coordd/byzantine/replica/inputs/inputs.h"
 #include "coordd/state/byzantine/links.h"
 
 enum {

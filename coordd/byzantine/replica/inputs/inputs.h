@@ -12,7 +12,7 @@
 #define COORD_BFT_REPLICA_INPUTS_H
 
 #include "coordd/byzantine/agreement/bft.h"
-#include "coordd/byzantine/replica/body.h"
+#include "coordd/byzantine/replica/inputs/body.h"
 
 enum {
     /* Of each member. A peer then loses its oldest holding, and inputs_receive refuses. */

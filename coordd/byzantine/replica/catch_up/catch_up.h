@@ -22,7 +22,7 @@
 #define COORD_BFT_REPLICA_CATCH_UP_H
 
 #include "coordd/byzantine/replica/bft_replica.h"
-#include "coordd/byzantine/replica/catch_up_codec.h"
+#include "coordd/byzantine/replica/catch_up/catch_up_codec.h"
 #include "coordd/state/byzantine/root.h"
 
 enum {

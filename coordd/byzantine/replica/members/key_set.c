@@ -1,7 +1,7 @@
 /* key_set.c - see key_set.h. */
-#include "coordd/byzantine/replica/key_set.h"
+#include "coordd/byzantine/replica/members/key_set.h"
 
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 #include "libcoord/base/address.h"
 
 void key_set_encode(const struct key_set *key_set, struct buffer *bytes)

@@ -1,7 +1,7 @@
 /* inputs.c - see inputs.h. pool.h lists its other files. */
 #include <stdlib.h>
 
-#include "coordd/byzantine/replica/pool.h"
+#include "coordd/byzantine/replica/inputs/pool.h"
 #include "libcoord/base/check.h"
 
 enum { TICK_MS = 25 };

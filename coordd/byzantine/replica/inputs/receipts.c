@@ -1,5 +1,5 @@
 /* receipts.c - signs and sends a member's receipts, and checks those of its peers. */
-#include "coordd/byzantine/replica/pool.h"
+#include "coordd/byzantine/replica/inputs/pool.h"
 #include "libcoord/base/check.h"
 
 /* Each receipt in a block costs every member a check. So the next one waits this long, or until a

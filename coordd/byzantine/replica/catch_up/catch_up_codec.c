@@ -1,5 +1,5 @@
 /* catch_up_codec.c - see catch_up_codec.h. */
-#include "coordd/byzantine/replica/catch_up_codec.h"
+#include "coordd/byzantine/replica/catch_up/catch_up_codec.h"
 
 #include "libcoord/base/lthash.h"
 

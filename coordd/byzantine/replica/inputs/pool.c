@@ -1,5 +1,5 @@
 /* pool.c - the inputs that wait at a member, and who holds them (inputs.h). */
-#include "coordd/byzantine/replica/pool.h"
+#include "coordd/byzantine/replica/inputs/pool.h"
 
 #include <stdlib.h>
 

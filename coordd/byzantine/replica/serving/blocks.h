@@ -7,8 +7,8 @@
 #ifndef COORD_BFT_REPLICA_BLOCKS_H
 #define COORD_BFT_REPLICA_BLOCKS_H
 
-#include "coordd/byzantine/replica/body.h"
-#include "coordd/byzantine/replica/input.h"
+#include "coordd/byzantine/replica/inputs/body.h"
+#include "coordd/byzantine/replica/inputs/input.h"
 #include "coordd/service/link.h"
 
 /* Beyond either, the oldest block that waits is applied without a pause. */

@@ -9,7 +9,7 @@
 #define COORD_BFT_REPLICA_KEY_SET_H
 
 #include "coordd/byzantine/replica/bft_replica.h"
-#include "coordd/byzantine/replica/body.h"
+#include "coordd/byzantine/replica/inputs/body.h"
 
 struct input;
 

@@ -1,5 +1,5 @@
 /* body.c - see body.h. */
-#include "coordd/byzantine/replica/body.h"
+#include "coordd/byzantine/replica/inputs/body.h"
 
 #include <stdlib.h>
 

@@ -20,7 +20,7 @@
 #define COORD_BFT_REPLICA_RECONFIGURATION_H
 
 #include "coord/v1/coord.pb-c.h"
-#include "coordd/byzantine/replica/key_set.h"
+#include "coordd/byzantine/replica/members/key_set.h"
 #include "coordd/state/byzantine/root.h"
 
 enum {
