@@ -55,9 +55,8 @@ struct process {
     const struct serve_config *config; /* borrowed; the first cell's */
     struct process_cell *cells;        /* owned */
     atomic_uint count;                 /* only grows, up to PORT_CELLS_MAX */
-    pthread_mutex_t
-        hosts_mutex; /* the listener's thread uses the hosts, and cell_renew frees them */
-    const struct host_parts *parts; /* borrowed */
+    pthread_mutex_t hosts_mutex;       /* the listener uses the hosts, and cell_renew frees them */
+    const struct host_parts *parts;    /* borrowed */
     char default_name[CELL_FILE_BYTES];
     uint32_t seat;
     bool has_abandoned;        /* a thread may still use all of this */

@@ -96,7 +96,7 @@ struct client_stream {
     uint64_t session;      /* once it is opened or attached */
     uint64_t last_slot;    /* of its last write: later reads wait for it */
     uint64_t settled_slot; /* what the session sent on another stream is not behind it */
-    struct list redirects; /* in service.redirects or leader watches while it waits for a leader */
+    struct list redirects; /* in service.redirects or .leader_watches, until there is a leader */
     uint64_t known_term;   /* of this member's leader, when it joined the leader watches */
     int64_t redirect_until_ns;
     bool lacks_messages; /* not all that it said there was kept */

@@ -4,18 +4,11 @@
  *   loading.c    the start: key set, checkpoint, log and items
  *   agreement.c  connects coordd/byzantine/agreement and inputs.h with the peers
  *   storing.c    writes, checkpoints and cutting the log
- *   catch_up.h   roots and state transfer, in four files
- *   reconfiguration.h key sets, and replacing a machine, in four files
- *   upgrade.h    the feature level
- *   blocks.h     decided blocks, a part in each round
- *   apply.c      their inputs become commands
- *   serving.c    the steps of the service, and the timers' inputs
- *   lease_note.c whether sessions must attach again after a restart
- *   kept.h       the ends of kept locks
- *   clients.c    what comes in on clients' streams
- *   reports.c    links, and the reports that they are sent
- *   execute.c    requests without a session
- *   view.c       what this server says of itself */
+ *   view.c       the server's status and metrics
+ *   inputs/      collects inputs and their receipts, and builds blocks of them
+ *   serving/     applies decided blocks, runs the timers of leases, and talks to clients
+ *   catch_up/    compares state roots, and transfers the state to a member that is behind
+ *   members/     changes the key set, replaces a machine, and raises the feature level */
 #ifndef COORD_BFT_REPLICA_INNER_H
 #define COORD_BFT_REPLICA_INNER_H
 

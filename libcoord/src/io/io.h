@@ -6,7 +6,7 @@
  * step their session and write to the socket themselves.
  *
  * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex or
- * leader watch.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
+ * lookout.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
  * workers, poller and timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call

@@ -1,8 +1,9 @@
-/* skipping.c - a server whose next block is cut goes on at a later one.
+/* skipping.c - continues at a later block when peers no longer have the next one.
  *
- * The proof shows that the block is decided, whoever sent it. Three peers must have cut their logs,
- * because skipping costs the state. They must also have reached the block: a liar may hold a proof
- * of one behind the end of a key set, which no honest server logs. */
+ * The later block comes with a proof that it is decided, so its sender need not be trusted. A
+ * server that skips must fetch the whole state, so it waits until three peers have cut their logs.
+ * Those peers must also have reached the block. A liar may hold the proof of a block after the end
+ * of a key set, and no honest server logs such a block. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum { ASK_EVERY_MS = 300 }; /* while three peers are ahead */

@@ -1,11 +1,11 @@
 /* inputs.h - collects receipts for the inputs that wait at one member, and builds blocks of them.
  *
  * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
- * sends a new receipt to all, with the input if that is short. An input that has its receipts, and
- * whose turn it is, is passed to bft_await.
+ * sends a new receipt to all, with the input if that is short. When an input has enough receipts
+ * and is the next one of its stream, bft_await starts a timer for the leader.
  *
- * An input stays while some member holds it, by having sent it or a receipt for it. Each member's
- * holdings have their own bound, so a liar displaces only its own.
+ * A member holds an input if it has sent the input or a receipt for it. An input that nobody holds
+ * is dropped. Each member may hold a limited number, so a liar displaces only its own inputs.
  *
  * Pure. One struct serves one key set. */
 #ifndef COORD_BFT_REPLICA_INPUTS_H
@@ -15,15 +15,15 @@
 #include "coordd/byzantine/replica/inputs/body.h"
 
 enum {
-    /* Of each member. A peer then loses its oldest holding, and inputs_receive refuses. */
+    /* Limits for each member. At one, a peer loses its oldest input, and inputs_receive refuses. */
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
     INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
     INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
     INPUTS_TURN_MS = 750,     /* likewise; two round trips are added */
-    INPUTS_TIMED_MAX =
-        256, /* the oldest that are ready time the leader; the others wait for that */
+    /* Timers for the leader run only for this many ready inputs, the oldest ones. */
+    INPUTS_TIMED_MAX = 256,
     /* A longer input reaches a leader that lacks it only by bft_await. */
     INPUT_RELAYED_BYTES_MAX = 1024,
     RECEIPT_AHEAD_MS = 5000, /* a receipt further ahead of wall time is ignored */
@@ -52,7 +52,7 @@ void inputs_free(struct inputs *p);
 
 enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
-/* From a client. The member will attest to it. */
+/* Takes an input from a client. The member will attest to it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
 /* The same for a short input that the member makes, and repeats while it is due. Offers and
  * clients' inputs do not take each other's places. While more than INPUTS_OFFERED_MAX are due, they
@@ -64,11 +64,11 @@ enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t no
 void inputs_limit_offers(struct inputs *p, size_t most);
 /* Receives what the member attests to in `old`, which is of the key set before. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
-/* Its next receipts say so. */
+/* The member's next receipts carry this value. */
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops attesting to the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
-/* The input is in a decided block. It does not time the leader until that is applied. */
+/* The input is in a decided block. Its timer for the leader stops until the block is applied. */
 void inputs_decided(struct inputs *p, const struct bft_hash *input);
 /* The input was in an applied block. If that skipped it, it may be proposed again. */
 void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped);

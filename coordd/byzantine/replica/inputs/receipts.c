@@ -72,7 +72,7 @@ static void file_receipt(struct inputs *p, uint32_t from, const struct receipt *
     held_receipt_unref(t);
 }
 
-/* ---- the member's own ---- */
+/* ---- the member's own receipts ---- */
 
 void receipts_add(struct inputs *p, const struct bft_hash *hash)
 {
@@ -125,7 +125,7 @@ void receipts_tell_leader(struct inputs *p)
     }
 }
 
-/* One message in a tick. What was sent goes to the end of the list, so all get their turn. */
+/* Sends one message per tick. Its inputs move to the end of the list, so all get their turn. */
 void receipts_relay(struct inputs *p)
 {
     struct list *head = &p->held[p->self].list, *at = head->next;
@@ -151,7 +151,7 @@ void receipts_relay(struct inputs *p)
         attest(p, BFT_ALL);
 }
 
-/* ---- its peers' ---- */
+/* ---- the receipts of peers ---- */
 
 /* A forwarded input brings receipts that name hundreds of others. Mostly the leader has it already.
  */

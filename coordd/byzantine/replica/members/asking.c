@@ -1,9 +1,9 @@
 /* asking.c - attests to a REPLACE while an operator repeats it, and voids the receipts afterwards.
  *
- * A liar can keep receipts for ever, and a lying leader can hold the blocks' time back. So from
- * LEVEL_TRANSIENT on the input names a view, and only a block of that view may have it. A server
- * suspects that view's leader once the request has expired. At least two signers are honest, and
- * two suspicions end a view.
+ * Receipts cannot expire by time: a liar can keep them, and a lying leader can give its blocks old
+ * times. So from LEVEL_TRANSIENT on, the input names a view, and is valid only in that view. When
+ * the request expires, each signer suspects that view's leader. At least two signers are honest,
+ * and two suspicions end a view.
  *
  * Invariant: the view is durable before a receipt names it, so a restarted server ends it too. */
 #include "coordd/byzantine/replica/inner.h"

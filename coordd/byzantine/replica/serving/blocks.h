@@ -1,9 +1,10 @@
 /* blocks.h - decided blocks are applied in their order, with bounded work in each round.
  *
- * Only a server that serves lets a block wait. It goes on voting and answering Beats meanwhile.
+ * A block pauses only on a server that serves clients. That server still votes and answers Beats.
  *
- * Invariants: where a block pauses shows in no report. While one has begun, no checkpoint ends and
- * no direct read is answered, and the server names the slot, revision and hash from before it. */
+ * Invariants: reports do not depend on where a block pauses. While a block is partly applied, the
+ * server completes no checkpoint and answers no direct read. It reports the slot, revision and hash
+ * that it had before the block. */
 #ifndef COORD_BFT_REPLICA_BLOCKS_H
 #define COORD_BFT_REPLICA_BLOCKS_H
 

@@ -1,9 +1,10 @@
-/* lease_note.c - notes on the disk that this server calls no present lease over.
+/* lease_note.c - records on disk that this server has declared no current lease expired.
  *
- * With that note it renews every session after a restart. Without it, each must attach again.
+ * If the server finds that note after a restart, it may renew every session. Otherwise it may have
+ * forgotten such a declaration, so each session must attach again.
  *
- * Invariant: the server attests to the end of a lease only while the note's deletion is durable.
- * The note returns when each such session has ended or was renewed, by blocks of its own log. */
+ * Invariant: the server deletes the note durably before it attests to the end of a lease. It writes
+ * the note again once blocks of its own log have ended or renewed each of those sessions. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum { LOOK_EVERY_MS = 250 };
