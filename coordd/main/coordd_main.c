@@ -285,19 +285,20 @@ static int run_verify(int argc, char **argv, const struct host_parts *parts)
 }
 
 static const struct subcommand {
-    const char *name, *help;
+    const char *name, *summary, *help;
     int (*run)(int argc, char **argv, const struct host_parts *parts);
 } subcommands[] = {
-    {"init", help_init, run_init},
-    {"serve", help_serve, run_serve},
-    {"cell", help_cell, run_cell},
-    {"join", help_join, run_join},
-    {"set-addresses", help_set_addresses, run_set_addresses},
-    {"restore", help_restore, run_restore},
-    {"recover", help_recover, run_recover},
-    {"dev", help_dev, run_dev},
-    {"verify", help_verify, run_verify},
-    {NULL, NULL, NULL},
+    {"init", "create the data directory of a member of a new cell", help_init, run_init},
+    {"serve", "run a member of one or several cells", help_serve, run_serve},
+    {"cell", "start, stop or remove one of a server's cells", help_cell, run_cell},
+    {"join", "join a running cell, then serve", help_join, run_join},
+    {"set-addresses", "correct the addresses in a stopped member", help_set_addresses,
+     run_set_addresses},
+    {"restore", "create a cell from a backup", help_restore, run_restore},
+    {"recover", "continue after the loss of a majority", help_recover, run_recover},
+    {"dev", "run a development cell on this machine", help_dev, run_dev},
+    {"verify", "check backups or data directories", help_verify, run_verify},
+    {NULL, NULL, NULL, NULL},
 };
 
 static const struct subcommand *find_subcommand(const char *name)
@@ -308,17 +309,51 @@ static const struct subcommand *find_subcommand(const char *name)
     return NULL;
 }
 
-/* Of all commands if `one` is NULL. */
-static void print_help(const struct subcommand *one, FILE *out)
+/* Scripts search the overview for an option, to learn whether this release has it. */
+static void print_option_names(FILE *out)
 {
-    if (one != NULL) {
-        (void)fprintf(out, "usage: %s", one->help);
+    enum { WIDTH = 80 };
+    char seen[2048] = "", name[WIDTH];
+    int column = WIDTH;
+    for (const struct subcommand *c = subcommands; c->name != NULL; c++)
+        for (const char *at = c->help; (at = strstr(at, "--")) != NULL; at += 2) {
+            int length = (int)strspn(at, "-abcdefghijklmnopqrstuvwxyz");
+            (void)snprintf(name, sizeof name, "%.*s ", length, at);
+            if (strstr(seen, name) != NULL)
+                continue;
+            (void)snprintf(seen + strlen(seen), sizeof seen - strlen(seen), "%s", name);
+            if (column + length >= WIDTH)
+                column = fprintf(out, "\n ");
+            column += fprintf(out, " %.*s", length, at);
+        }
+}
+
+/* `topic` is a command or "all". Anything else gives the overview. */
+static void print_help(const char *topic, FILE *out)
+{
+    const struct subcommand *c = find_subcommand(topic);
+    if (c != NULL) {
+        (void)fprintf(out, "usage: %s", c->help);
         return;
     }
     (void)fputs("usage: coordd COMMAND [OPTION VALUE]...\n\n", out);
-    for (const struct subcommand *c = subcommands; c->name != NULL; c++)
-        (void)fprintf(out, "%s\n", c->help);
-    (void)fputs("coordd version\ncoordd help [COMMAND]\n", out);
+    if (strcmp(topic, "all") == 0) {
+        for (c = subcommands; c->name != NULL; c++)
+            (void)fprintf(out, "%s\n", c->help);
+        (void)fputs("coordd version\ncoordd help [COMMAND|all]\n", out);
+        return;
+    }
+    for (c = subcommands; c->name != NULL; c++)
+        (void)fprintf(out, "  coordd %-14s %s\n", c->name, c->summary);
+    (void)fputs(
+        "  coordd version        print the version\n"
+        "  coordd help COMMAND   describe a command and its options; `all` for every one\n\n"
+        "Try `coordd dev` first. It keeps its data in ~/.local/state/coord/dev by default;\n"
+        "that name ends in -cells or -byzantine for those kinds of cell.\n\n"
+        "Options, which `coordd help COMMAND` explains:",
+        out);
+    print_option_names(out);
+    (void)fputc('\n', out);
 }
 
 static bool is_help_option(const char *word)
@@ -362,12 +397,12 @@ int coordd_main(int argc, char **argv, const struct host_parts *parts)
     /* A client that hangs up is an error of one write, not the end of a server. */
     (void)signal(SIGPIPE, SIG_IGN);
     if (argc < 2) {
-        print_help(NULL, stderr);
+        print_help("", stderr);
         return COORDD_EXIT_USAGE;
     }
     const struct subcommand *command = find_subcommand(argv[1]);
     if (strcmp(argv[1], "help") == 0 || is_help_option(argv[argc - 1])) {
-        print_help(command != NULL ? command : find_subcommand(argv[argc - 1]), stdout);
+        print_help(command != NULL ? command->name : argv[argc - 1], stdout);
         return COORDD_EXIT_OK;
     }
     if (command != NULL)

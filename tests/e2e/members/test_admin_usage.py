@@ -2,6 +2,7 @@
 """Administration from scripts, at awkward moments, and with common mistakes."""
 
 import os
+import re
 import unittest
 
 from support import cell
@@ -89,6 +90,13 @@ class AdminUsage(unittest.TestCase):
         self.assert_fails(coordd("restor", "--first"), 2, "unknown command 'restor'")
         self.assert_fails(cell.run([cell.COORDCTL, "restore"]), 2, "'coordd restore'")
         self.assert_fails(cell.run([cell.COORDCTL, "member", "rm", "3"]), 2, "subcommand 'rm'")
+
+    def test_the_overview_is_short_and_names_every_command_and_option(self):
+        short, full = coordd("--help").stdout, coordd("help", "all").stdout
+        self.assertLess(short.count("\n"), 30)
+        for pattern in r"--[a-z-]+", r"(?m)^ {0,2}coordd ([a-z-]+)":
+            self.assertEqual(set(re.findall(pattern, short)), set(re.findall(pattern, full)))
+        self.assertIn("the leader's lease", full)
 
     def test_help_describes_one_command(self):
         for words in (("restore", "--help"), ("help", "restore")):
