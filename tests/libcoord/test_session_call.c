@@ -6,14 +6,6 @@ static struct bench bench, *const b = &bench;
 
 enum { FOREVER = -1 };
 
-/* Until the session has a server again, whichever it tries. */
-static void reattach(void)
-{
-    bench_up(b);
-    bench_begun(b, ERR_OK);
-    bench_beat(b, ERR_OK);
-}
-
 static void into_jeopardy(void)
 {
     bench_wait_ms(b, BENCH_TTL_MS);
@@ -49,7 +41,7 @@ static void test_session_call__unanswered_writes_are_sent_again_in_order_with_th
     bench_down(b);
     bench_put(b, FOREVER);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 4);
     static const uint64_t seqs[] = {1, 3, 5, 6};
     for (int i = 0; i < 4; i++) {
@@ -68,7 +60,7 @@ static void test_session_call__a_deadline_before_sending_leaves_no_trace(void)
     CU_ASSERT_EQUAL(bench_status(b, put), ERR_TIMEOUT);
     CU_ASSERT_EQUAL(bench_status(b, acquire), ERR_TIMEOUT);
     CU_ASSERT_EQUAL(bench_status(b, get), ERR_TIMEOUT);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 0);
     bench_put(b, FOREVER);
     CU_ASSERT_EQUAL(b->requests[0].seq, 1);
@@ -93,7 +85,7 @@ static void test_session_call__a_deadline_after_sending_may_have_applied_and_goe
     CU_ASSERT_EQUAL(bench_status(b, put), ERR_MAYBE_APPLIED);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 1);
     CU_ASSERT_EQUAL(b->requests[0].seq, 1);
     bench_answer(b, 1, ERR_OK);
@@ -114,7 +106,7 @@ static void test_session_call__a_read_past_its_deadline_is_forgotten(void)
     CU_ASSERT_EQUAL(b->answers_count, 1);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 0);
     bench_release(b);
 }
@@ -125,7 +117,7 @@ static void test_session_call__reads_are_asked_again(void)
     uint64_t get = bench_get(b, FOREVER), other = bench_get(b, FOREVER);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 2);
     CU_ASSERT(b->requests[0].seq < b->requests[1].seq);
     bench_answer(b, b->requests[1].seq, ERR_OK);
@@ -161,7 +153,7 @@ static void test_session_call__a_cancel_is_sent_until_it_is_answered(void)
     for (int i = 0; i < 3; i++) {
         bench_down(b);
         bench_clear(b);
-        reattach();
+        bench_attach(b);
         bench_beating_ms(b, 500); /* or else all servers broke a moment ago */
         CU_ASSERT_EQUAL(b->requests_count, 2);
         CU_ASSERT_EQUAL(b->requests[0].seq, 1);
@@ -216,7 +208,7 @@ static void test_session_call__an_acquire_given_up_while_away_is_cancelled_on_re
     bench_wait_ms(b, 100);
     CU_ASSERT_EQUAL(bench_status(b, acquire), ERR_TIMEOUT);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 2); /* the Acquire too: it may not have arrived */
     CU_ASSERT_EQUAL(b->requests[1].acquire_seq, 1);
     bench_release(b);
@@ -251,7 +243,7 @@ static void test_session_call__a_release_is_never_dropped(void)
     uint64_t late = bench_release_lock(b, 0);
     CU_ASSERT_EQUAL(bench_status(b, late), ERR_MAYBE_APPLIED);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 2);
     CU_ASSERT_EQUAL(b->requests[0].write, COORD__V1__WRITE__OP_RELEASE);
     bench_answer(b, 1, ERR_THROTTLED);
@@ -447,7 +439,7 @@ static void test_session_call__not_leader_never_reaches_a_caller(void)
     bench_answer(b, 1, ERR_NOT_LEADER);
     CU_ASSERT_EQUAL(b->answers_count, 0);
     CU_ASSERT_EQUAL(b->connects_count, 1);
-    reattach();
+    bench_attach(b);
     bench_answer(b, 1, ERR_OK);
     bench_answer(b, b->requests[b->requests_count - 1].seq, ERR_OK);
     CU_ASSERT_EQUAL(bench_status(b, put), ERR_OK);
@@ -466,7 +458,7 @@ static void test_session_call__no_space_is_told_once_but_of_a_resent_write_tried
     CU_ASSERT_EQUAL(bench_status(b, put), refusal);
     put = bench_put(b, FOREVER);
     bench_down(b);
-    reattach();
+    bench_attach(b);
     bench_clear(b);
     bench_answer(b, 2, refusal);
     CU_ASSERT_EQUAL(b->answers_count, 0);
@@ -484,7 +476,7 @@ static void test_session_call__no_space_of_a_resent_write_leaves_it_unknown(void
     bench_open(b);
     uint64_t put = bench_put(b, 1000);
     bench_down(b);
-    reattach();
+    bench_attach(b);
     for (int i = 0; i < 4 && b->answers_count == 0; i++) {
         bench_answer(b, 1, ERR_NO_SPACE);
         bench_beating_ms(b, 400);
@@ -551,7 +543,7 @@ static void test_session_call__large_batches_go_in_several_messages(void)
                             &b->out);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 12);
     CU_ASSERT_EQUAL(b->sends_count, 1 + 3); /* Attach, and five 200 KiB to a MiB */
     bench_release(b);

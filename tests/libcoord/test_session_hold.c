@@ -6,13 +6,6 @@ static struct bench bench, *const b = &bench;
 
 enum { FOREVER = -1, WINDOW_FIRST = 256, MANY = 1000 };
 
-static void reattach(void)
-{
-    bench_up(b);
-    bench_begun(b, ERR_OK);
-    bench_beat(b, ERR_OK);
-}
-
 static void test_session_hold__a_refused_write_goes_out_again_a_moment_later(void)
 {
     bench_open(b);
@@ -67,7 +60,7 @@ static void test_session_hold__a_resent_write_keeps_its_number(void)
     bench_open(b);
     uint64_t put = bench_put(b, FOREVER);
     bench_down(b);
-    reattach();
+    bench_attach(b);
     bench_clear(b);
     bench_answer(b, 1, ERR_THROTTLED);
     bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);

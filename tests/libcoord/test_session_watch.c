@@ -6,13 +6,6 @@ static struct bench bench, *const b = &bench;
 
 enum { FOREVER = -1, REVISION = 500 /* of bench_answer to a watch */ };
 
-static void reattach(void)
-{
-    bench_up(b);
-    bench_begun(b, ERR_OK);
-    bench_beat(b, ERR_OK);
-}
-
 /* Watch 1, answered; returns its token. */
 static uint64_t watching(void)
 {
@@ -54,7 +47,7 @@ static void test_session_watch__a_deletion_is_told_though_it_was_missing_before(
     bench_answer(b, b->requests[0].seq, ERR_NO_NODE);
     bench_put(b, FOREVER);
     bench_down(b);
-    reattach();
+    bench_attach(b);
     bench_deleted(b, 1, REVISION + 9);
     CU_ASSERT_EQUAL(b->watched_count, 1);
     bench_deleted(b, 1, REVISION); /* as of what was known */
@@ -72,7 +65,7 @@ static void test_session_watch__a_refusal_is_told(void)
     CU_ASSERT_EQUAL(b->watched_count, 0);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 0);
     bench_release(b);
 }
@@ -84,7 +77,7 @@ static void test_session_watch__is_registered_anew_with_what_it_knows(void)
     bench_put(b, FOREVER);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests_count, 2);
     CU_ASSERT_EQUAL(b->requests[0].watch, 1); /* before what could show more */
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION + 7);
@@ -126,10 +119,10 @@ static void test_session_watch__a_refused_registration_is_tried_again(void)
 {
     watching();
     bench_down(b);
-    reattach();
+    bench_attach(b);
     bench_clear(b);
     bench_down(b);
-    reattach();
+    bench_attach(b);
     bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
     bench_beating_ms(b, CLIENT_SESSION_THROTTLED_MS);
     CU_ASSERT_EQUAL(b->requests_count, 2);
@@ -258,7 +251,7 @@ static void test_session_watch__from_a_revision_it_is_told_what_came_before_the_
     CU_ASSERT_EQUAL(b->watched_count, 2);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION);
     bench_release(b);
 }
@@ -270,7 +263,7 @@ static void test_session_watch__lost_before_the_answer_it_asks_on_from_what_was_
     bench_event(b, 1, REVISION - 50);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION - 50);
     bench_release(b);
@@ -283,7 +276,7 @@ static void test_session_watch__asks_for_the_same_again(void)
     bench_answer(b, b->requests[0].seq, ERR_OK);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT(b->requests[0].subtree && b->requests[0].children && b->requests[0].value);
     bench_release(b);
 }
@@ -297,14 +290,14 @@ static void test_session_watch__progress_counts_for_what_is_registered(void)
     bench_answer(b, b->requests[1].seq, ERR_OK);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests[0].watch, 1);
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION + 40);
     CU_ASSERT_EQUAL(b->requests[1].known_revision, REVISION);
     bench_progress(b, REVISION + 90); /* neither is registered on this link */
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION + 40);
     bench_release(b);
 }
@@ -319,7 +312,7 @@ static void test_session_watch__a_resync_is_told_and_moves_on(void)
     CU_ASSERT_EQUAL(b->watched_count, 1);
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
     CU_ASSERT_EQUAL(b->requests[0].known_revision, REVISION + 70);
     bench_release(b);
 }
@@ -345,7 +338,7 @@ static void test_session_watch__answers_wait_for_a_throttled_registration(void)
         watching();
         bench_down(b);
         bench_clear(b);
-        reattach();
+        bench_attach(b);
         uint64_t get = bench_get(b, FOREVER);
         bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
         bench_answer(b, b->requests[1].seq, ERR_OK);
@@ -446,7 +439,7 @@ static void test_session_watch__a_connection_with_another_right_brings_a_resync(
         bench_down(b);
         bench_clear(b);
         bench_wait_ms(b, 100); /* the pause before it connects again */
-        reattach();
+        bench_attach(b);
         CU_ASSERT_EQUAL_FATAL(b->requests_count, 1);
         bench_answer(b, b->requests[0].seq, answers[i]);
         CU_ASSERT_EQUAL(b->watched_count, i % 2 == 0 ? 1 : 0);
@@ -460,7 +453,7 @@ static void reattach_as_another(void)
     b->has_lists = true;
     bench_down(b);
     bench_clear(b);
-    reattach();
+    bench_attach(b);
 }
 
 static void test_session_watch__answers_wait_for_the_resync_of_another_right(void)

@@ -450,3 +450,11 @@ int cluster_applied_by(const struct cluster *c, const char *value)
         count += cluster_applied(c, i, value);
     return count;
 }
+
+int leader_of(struct cluster *c)
+{
+    int leader = cluster_leader(c, 5000);
+
+    CU_ASSERT_TRUE_FATAL(leader >= 0);
+    return leader;
+}

@@ -87,6 +87,8 @@ void cluster_disk(struct cluster *c, int i, bool stuck);
 void cluster_run(struct cluster *c, int ms);
 /* The index of the one that leads, holds its lease and is open; -1: none within `ms`. */
 int cluster_leader(struct cluster *c, int ms);
+/* The same, but the test fails if there is none within 5 s. */
+int leader_of(struct cluster *c);
 /* False if it does not lead. */
 bool cluster_propose(struct cluster *c, int i, const char *value);
 /* Whether machine i applied this value. */

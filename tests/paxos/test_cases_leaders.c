@@ -10,14 +10,6 @@
 
 enum { PATIENCE_MS = 5000, SETTLE_MS = 1500, FLAP_MS = 40 };
 
-static int leader_of(struct cluster *c)
-{
-    int leader = cluster_leader(c, PATIENCE_MS);
-
-    CU_ASSERT_TRUE_FATAL(leader >= 0);
-    return leader;
-}
-
 /* Also one who sleeps may believe in a lease. */
 static void check_leases(const struct cluster *c)
 {

@@ -7,15 +7,7 @@
 
 #include "libcoord/base/units.h"
 
-enum { PATIENCE_MS = 5000, SETTLE_MS = 1500, CRASH_STEPS = 12 };
-
-static int leader_of(struct cluster *c)
-{
-    int leader = cluster_leader(c, PATIENCE_MS);
-
-    CU_ASSERT_TRUE_FATAL(leader >= 0);
-    return leader;
-}
+enum { SETTLE_MS = 1500, CRASH_STEPS = 12 };
 
 static void hand_over(struct cluster *c, int from, int to)
 {

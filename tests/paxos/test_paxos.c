@@ -10,14 +10,6 @@
 
 enum { PATIENCE_MS = 5000 };
 
-static int leader_of(struct cluster *c)
-{
-    int leader = cluster_leader(c, PATIENCE_MS);
-
-    CU_ASSERT_TRUE_FATAL(leader >= 0);
-    return leader;
-}
-
 static void test_paxos__a_new_cell_elects_one_leader_and_opens(void)
 {
     struct cluster *c = cluster_new(5);

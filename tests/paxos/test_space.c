@@ -7,14 +7,6 @@
 
 enum { LONG_MS = 5000, YIELD_MS = 7000, AGAIN_MS = 70 * 1000 };
 
-static int leader_of(struct cluster *c)
-{
-    int leader = cluster_leader(c, LONG_MS);
-
-    CU_ASSERT_TRUE_FATAL(leader >= 0);
-    return leader;
-}
-
 static void set_low(struct cluster *c, int i, bool low)
 {
     struct paxos_event e = {.kind = PAXOS_EVENT_SPACE, .low = low};

@@ -2,7 +2,7 @@
  * way of asking wrongly. */
 #include <string.h>
 
-#include "tests/rpc/bench.h"
+#include "tests/rpc/fixture.h"
 #include "tests/support/runner.h"
 
 enum {
@@ -18,34 +18,9 @@ enum {
 #define COORD   "\012\016coord.v1.Coord"
 #define UNKNOWN "\012\016coord.v1.Chord"
 
-struct fixture {
-    struct server server;
-    struct client client;
-    struct bench bench;
-    unsigned want; /* messages */
-};
-
 static struct fixture *fixture_open(const char *method)
 {
-    static struct fixture f; /* large; one at a time */
-    memset(&f, 0, sizeof f);
-    server_open(&f.server, 1, 7);
-    client_open(&f.client, bench_target(1));
-    f.bench.servers[f.bench.servers_count++] = &f.server;
-    f.bench.clients[f.bench.clients_count++] = &f.client;
-    client_start(&f.client, method, true);
-    return &f;
-}
-
-static void fixture_close(struct fixture *f)
-{
-    client_close(&f->client);
-    server_close(&f->server);
-}
-
-static bool ended(void *f)
-{
-    return ((struct fixture *)f)->client.ended;
+    return fixture_start(bench_target(1), method, NULL, true);
 }
 
 static bool idle(void *f)

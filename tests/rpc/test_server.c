@@ -13,46 +13,14 @@
 
 #include "coordd/os/clock.h"
 #include "coordd/rpc/probe.h"
-#include "tests/rpc/bench.h"
+#include "tests/rpc/fixture.h"
 #include "tests/support/runner.h"
 
 enum { TARGET_BYTES = 64 };
 
-struct fixture {
-    struct server server;
-    struct client client;
-    struct bench bench;
-};
-
-/* @cell: as the client's greeting says; NULL: it says nothing. */
-static struct fixture *fixture_open_for(const char *target, const char *method, const char *cell)
-{
-    static struct fixture f; /* large; one at a time */
-    memset(&f, 0, sizeof f);
-    server_open(&f.server, 1, 7);
-    client_open(&f.client, target);
-    f.bench.servers[f.bench.servers_count++] = &f.server;
-    f.bench.clients[f.bench.clients_count++] = &f.client;
-    if (cell != NULL)
-        client_header(&f.client, "coord-cell", cell);
-    client_start(&f.client, method, true);
-    return &f;
-}
-
 static struct fixture *fixture_open(const char *target, const char *method)
 {
-    return fixture_open_for(target, method, NULL);
-}
-
-static void fixture_close(struct fixture *f)
-{
-    client_close(&f->client);
-    server_close(&f->server);
-}
-
-static bool ended(void *f)
-{
-    return ((struct fixture *)f)->client.ended;
+    return fixture_start(target, method, NULL, true);
 }
 
 static bool opened(void *f)
@@ -93,7 +61,7 @@ static void test_server__is_reached_by_the_abstract_unix_socket(void)
 /* What a client says of its cell. */
 static void expect_for_cell(const char *cell, bool taken)
 {
-    struct fixture *f = fixture_open_for(bench_target(1), "/coord.v1.Coord/Session", cell);
+    struct fixture *f = fixture_start(bench_target(1), "/coord.v1.Coord/Session", cell, true);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, taken ? opened : ended, f));
     CU_ASSERT_EQUAL(f->server.opened, taken ? 1 : 0);
     if (!taken) {

@@ -1,7 +1,7 @@
 /* One client's stream: order, joining, bounds and every way of ending. */
 #include <string.h>
 
-#include "tests/rpc/bench.h"
+#include "tests/rpc/fixture.h"
 #include "tests/support/runner.h"
 
 enum {
@@ -10,28 +10,9 @@ enum {
 #define SESSION "/coord.v1.Coord/Session"
 #define EXECUTE "/coord.v1.Coord/Execute"
 
-struct fixture {
-    struct server server;
-    struct client client;
-    struct bench bench;
-};
-
 static struct fixture *fixture_open(const char *method, bool reads)
 {
-    static struct fixture f; /* large; one at a time */
-    memset(&f, 0, sizeof f);
-    server_open(&f.server, 1, 7);
-    client_open(&f.client, bench_target(1));
-    f.bench.servers[f.bench.servers_count++] = &f.server;
-    f.bench.clients[f.bench.clients_count++] = &f.client;
-    client_start(&f.client, method, reads);
-    return &f;
-}
-
-static void fixture_close(struct fixture *f)
-{
-    client_close(&f->client);
-    server_close(&f->server);
+    return fixture_start(bench_target(1), method, NULL, reads);
 }
 
 static bool opened(void *f)
@@ -42,11 +23,6 @@ static bool opened(void *f)
 static bool closed(void *f)
 {
     return ((struct fixture *)f)->server.closed > 0;
-}
-
-static bool ended(void *f)
-{
-    return ((struct fixture *)f)->client.ended;
 }
 
 static bool idle(void *f)

@@ -357,15 +357,6 @@ void channel_server_died(struct sim *s, uint32_t server)
     }
 }
 
-void channel_host_died(struct sim *s, uint32_t host)
-{
-    for (uint64_t i = 0; i < s->channels.count; i++) {
-        struct channel *c = s->channels.list[i];
-        if (c != NULL && c->host == host && c->host_has)
-            channel_drop(s, c->id);
-    }
-}
-
 static bool silent(struct sim *s, const struct channel *c)
 {
     uint32_t host = net_host_place(c->host);

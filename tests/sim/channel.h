@@ -54,7 +54,6 @@ void channel_send_to_host(struct sim *s, uint32_t server, uint64_t id, struct bl
 /* Ends once what was sent is out. */
 void channel_close_by_server(struct sim *s, uint32_t server, uint64_t id);
 void channel_server_died(struct sim *s, uint32_t server);
-void channel_host_died(struct sim *s, uint32_t host);
 /* The server takes the event that too much waits, or that all has left. */
 void channel_server_knows_lag(struct sim *s, uint64_t id, bool lags);
 /* The host reads nothing from it for a while. */

@@ -7,7 +7,6 @@ import unittest
 
 from support import cell, wire
 
-STATUS_EXPIRED = 13
 STATUS_NOT_LEADER = 24
 
 
