@@ -1,6 +1,6 @@
 # The commands that prepare, check or repair a directory, and `coordd dev`.
 add_library(coord_admin STATIC
-    dev.c dev_cell.c dev_tls.c epoch_config.c init.c join.c new_epoch.c recover.c
+    dev.c dev_cell.c dev_command.c dev_tls.c epoch_config.c init.c join.c new_epoch.c recover.c
     cell_command.c cell_files.c loan.c old_servers.c restore.c spool.c verify.c
     fingerprint.c)
 target_link_libraries(coord_admin

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coordd/admin/dev_command.h"
 #include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/memory.h"
@@ -29,10 +30,7 @@
 
 _Static_assert(DEV_PATH_BYTES_MAX >= PATH_MAX, "realpath writes as much");
 
-enum {
-    FILE_NAME_BYTES_MAX = DEV_PATH_BYTES_MAX + 32,
-    EXEC_FAILED = 127, /* what shells say */
-};
+enum { EXEC_FAILED = 127 }; /* what shells say */
 
 static int complain(const char *what, const char *why)
 {
@@ -99,77 +97,6 @@ enum err dev_names_parse(const char *text, struct dev_names *ret, char *why)
     return ERR_OK;
 }
 
-/* ---- a member's command ---- */
-
-static uint32_t cells_count(const struct dev_cell *c)
-{
-    return c->names.count > 0 ? c->names.count : 1;
-}
-
-/* The caller frees it. */
-static char *data_dir(const struct dev_cell *c, const struct dev_member *m, uint32_t cell)
-{
-    char *dir = NULL;
-    CHECK(asprintf(&dir, "%s%s%s", m->dir, c->names.count > 0 ? "/cell-" : "",
-                   c->names.list[cell]) > 0);
-    return dir;
-}
-
-/* Each cell's id follows from the plan's. */
-static void identify(const struct dev_cell *c, uint32_t cell, struct store_identity *ret)
-{
-    memset(ret, 0, sizeof *ret);
-    for (size_t i = 0; i < sizeof ret->cell; i++)
-        ret->cell[i] = (uint8_t)(c->id[i] + cell * (2 * i + 37));
-    (void)snprintf(ret->cell_name, sizeof ret->cell_name, "%s",
-                   c->names.count > 0 ? c->names.list[cell] : "local");
-}
-
-struct words {
-    char *list[DEV_WORDS_MAX + 1]; /* owned; ends with NULL */
-    uint32_t count;
-};
-
-static void add_option(struct words *w, const char *option, const char *value)
-{
-    CHECK(w->count + 2 <= DEV_WORDS_MAX);
-    w->list[w->count++] = check_strdup(option);
-    w->list[w->count++] = check_strdup(value);
-}
-
-/* Several cells have their own ids and names in coordd.conf. */
-static void add_memory_options(struct words *w, const struct dev_cell *c, uint32_t seat)
-{
-    char text[SEATS_MAX * sizeof "1=127.0.0.1:65535,"] = "";
-    struct store_identity first;
-    add_option(w, "--memory", "--no-wait");
-    for (uint32_t i = 1; i <= c->members_count; i++)
-        (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%u=127.0.0.1:%u",
-                       i == 1 ? "" : ",", i, c->port + i - 1);
-    add_option(w, "--members", text);
-    (void)snprintf(text, sizeof text, "%u", seat);
-    add_option(w, "--seat", text);
-    identify(c, 0, &first);
-    hex_encode(first.cell, sizeof first.cell, text);
-    add_option(w, "--cell", text);
-    add_option(w, "--name", first.cell_name);
-}
-
-static void add_listen(struct words *w, const struct dev_cell *c, const struct dev_member *m)
-{
-    char any[sizeof "0.0.0.0:65535"];
-    (void)snprintf(any, sizeof any, "0.0.0.0%.6s", strrchr(m->address, ':'));
-    add_option(w, "--listen", c->all_addresses ? any : m->address);
-}
-
-struct dev_front {
-    const char *name, *option;            /* the option without its dashes also names the folder */
-    const char *program, *command, *flag; /* the program is installed beside this one */
-    const char *probe, *ready; /* a request, and how its answer begins once the front serves */
-    uint16_t usual_port;
-    bool only_loopback;
-};
-
 static const struct dev_front zookeeper_front = {.name = "ZooKeeper relay",
                                                  .option = "--zookeeper",
                                                  .program = "coord-zookeeper",
@@ -187,66 +114,6 @@ static const struct dev_front http_front = {.name = "HTTP gateway",
                                             .ready = "HTTP/1.1 200",
                                             .usual_port = 7470,
                                             .only_loopback = true};
-
-static struct words front_words(const struct dev_cell *c, const struct dev_member *m)
-{
-    struct words w = {.count = 0};
-    char text[FILE_NAME_BYTES_MAX + REPLICA_MEMBERS_MAX * sizeof m->address];
-    (void)snprintf(text, sizeof text, "%.*s/%s", (int)(strrchr(c->executable, '/') - c->executable),
-                   c->executable, m->front->program);
-    add_option(&w, text, m->front->command);
-    if (m->front->only_loopback)
-        add_option(&w, "--listen", m->address);
-    else
-        add_listen(&w, c, m);
-    text[0] = '\0';
-    for (uint32_t i = 0; i < c->members_count; i++)
-        (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i == 0 ? "" : ",",
-                       c->members[i].address);
-    add_option(&w, "--endpoints", text);
-    (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
-    if (c->tls)
-        add_option(&w, "--tls-dir", text);
-    w.list[w.count++] = check_strdup(m->front->flag);
-    return w;
-}
-
-static struct words member_words(const struct dev_cell *c, const struct dev_member *m)
-{
-    struct words w = {.count = 0};
-    char tls_dir[FILE_NAME_BYTES_MAX];
-    if (m->id == 0)
-        return front_words(c, m);
-    add_option(&w, c->executable, "serve");
-    for (uint32_t i = 0; i < cells_count(c); i++) {
-        char *dir = data_dir(c, m, i);
-        add_option(&w, "--dir", dir);
-        free(dir);
-    }
-    if (c->all_addresses)
-        add_listen(&w, c, m);
-    if (c->memory)
-        add_memory_options(&w, c, m->id);
-    else
-        add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
-    if (cells_count(c) == 1) /* ... and on one machine; further cells have a low default */
-        add_option(&w, "--state-mib", c->state_mib);
-    if (c->tls)
-        add_option(&w, "--tls", "require");
-    if (c->memory) /* a reboot may delete the member's directory */
-        (void)snprintf(tls_dir, sizeof tls_dir, "%s/certs/member-%u", c->dir, m->id);
-    else
-        (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", m->dir);
-    if (c->tls && (c->names.count > 0 || c->memory))
-        add_option(&w, "--tls-dir", tls_dir);
-    return w;
-}
-
-static void words_release(struct words *w)
-{
-    while (w->count > 0)
-        free(w->list[--w->count]);
-}
 
 /* ---- the plan: DIR/cell ---- */
 
@@ -338,7 +205,7 @@ static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)
 
 static int write_command(const struct dev_cell *c, struct dev_member *m)
 {
-    struct words w = member_words(c, m);
+    struct words w = dev_member_words(c, m);
     size_t length = 0;
     bool fits = true;
     for (uint32_t i = 0; i < w.count && fits; i++) {
@@ -347,7 +214,7 @@ static int write_command(const struct dev_cell *c, struct dev_member *m)
         fits = dev_quote(w.list[i], m->command + length, sizeof m->command - length);
         length += fits ? strlen(m->command + length) : 0;
     }
-    words_release(&w);
+    dev_words_release(&w);
     return fits ? COORDD_EXIT_OK : complain(c->dir, "the name is too long");
 }
 
@@ -376,10 +243,10 @@ static int add_front(struct dev_cell *c, const struct dev_front *front, uint16_t
             return COORDD_EXIT_USAGE;
         }
     }
-    struct words w = front_words(c, m);
+    struct words w = dev_front_words(c, m);
     (void)snprintf(text, sizeof text, "%s needs this program; install it", front->option);
     int status = access(w.list[0], X_OK) == 0 ? write_command(c, m) : complain(w.list[0], text);
-    words_release(&w);
+    dev_words_release(&w);
     return status;
 }
 
@@ -574,7 +441,7 @@ int dev_cell_check_ports(const struct dev_cell *c)
 static int initialise(const struct dev_cell *c, uint32_t cell, const struct store_options *storage)
 {
     struct store_identity identity;
-    identify(c, cell, &identity);
+    dev_identify(c, cell, &identity);
     identity.members_count = c->members_count;
     identity.byzantine = c->kind->byzantine;
     for (uint32_t i = 0; i < c->members_count; i++) {
@@ -585,7 +452,7 @@ static int initialise(const struct dev_cell *c, uint32_t cell, const struct stor
         char why[SETTINGS_WHY_BYTES] = "";
         identity.self = c->members[i].id;
         identity.incarnation = random_incarnation();
-        char *dir = data_dir(c, &c->members[i], cell);
+        char *dir = dev_data_dir(c, &c->members[i], cell);
         if (c->names.count > 0)
             (void)mkdir(c->members[i].dir, 0700); /* the next call reports a failure */
         enum store_result result = store_initialise(dir, &identity, storage, why, sizeof why);
@@ -602,7 +469,7 @@ static int write_memory_settings(const struct dev_cell *c, uint32_t cell, const 
 {
     char path[FILE_NAME_BYTES_MAX + REPLICA_CELL_NAME_BYTES_MAX], id[2 * REPLICA_CELL_ID_BYTES + 1];
     struct store_identity identity;
-    identify(c, cell, &identity);
+    dev_identify(c, cell, &identity);
     hex_encode(identity.cell, sizeof identity.cell, id);
     (void)snprintf(path, sizeof path, "%s/coordd.conf", dir);
     (void)mkdir(dir, 0700);
@@ -617,13 +484,13 @@ static int empty_seats(const struct dev_cell *c, uint32_t cell)
 {
     int status = COORDD_EXIT_OK;
     for (uint32_t i = 0; i < c->members_count && status == COORDD_EXIT_OK; i++) {
-        char why[SETTINGS_WHY_BYTES] = "", *dir = data_dir(c, &c->members[i], cell);
+        char why[SETTINGS_WHY_BYTES] = "", *dir = dev_data_dir(c, &c->members[i], cell);
         (void)mkdir(c->members[i].dir, 0700); /* for the log, whose opening reports a failure */
         enum store_result result = memory_mark_clear(dir, why, sizeof why);
         status = exit_for_store(result);
         if (result != STORE_OK)
             (void)complain(store_result_text(result), why);
-        else if (cells_count(c) > 1)
+        else if (dev_cells_count(c) > 1)
             status = write_memory_settings(c, cell, dir);
         free(dir);
     }
@@ -633,7 +500,7 @@ static int empty_seats(const struct dev_cell *c, uint32_t cell)
 int dev_cell_initialise(const struct dev_cell *c, const struct store_options *storage)
 {
     int status = COORDD_EXIT_OK;
-    for (uint32_t i = 0; i < cells_count(c) && status == COORDD_EXIT_OK; i++)
+    for (uint32_t i = 0; i < dev_cells_count(c) && status == COORDD_EXIT_OK; i++)
         status = c->memory ? empty_seats(c, i) : initialise(c, i, storage);
     return status;
 }
@@ -668,12 +535,12 @@ int dev_cell_start(struct dev_cell *c, struct dev_member *m)
         return complain_errno(path);
     (void)fchmod(log, 0600); /* it may exist already */
     pid_t parent = getpid();
-    struct words w = member_words(c, m);
+    struct words w = dev_member_words(c, m);
     (void)fflush(NULL);
     m->pid = fork();
     if (m->pid == 0)
         become_member(&w, parent, log);
-    words_release(&w);
+    dev_words_release(&w);
     (void)close(log);
     if (m->pid < 0) {
         m->pid = 0;
