@@ -334,7 +334,7 @@ static void greet(struct connection *c)
         security_is_revoked(r->security, c->socket.ssl)) {
         connection_close(c, CAUSE_TLS, "the certificate is revoked");
     } else if (c->in.length >= WORD_BYTES && word_is(c->in.data)) {
-        struct uplink *u = word_needs_figures(c->in.data) ? uplink_any(r) : NULL;
+        struct uplink *u = word_needs_stats(c->in.data) ? uplink_any(r) : NULL;
         if (u == NULL) {
             answer_word(c);
             return;
@@ -388,7 +388,7 @@ void connection_take(struct connection *c, const Coord__V1__ZooKeeperDown *item)
     }
 }
 
-void connections_take_figures(struct relay *r)
+void connections_take_stats(struct relay *r)
 {
     for (struct list *at; (at = list_first(&r->asking)) != NULL;) {
         struct connection *c = container_of(at, struct connection, queue);

@@ -143,7 +143,7 @@ void connection_close(struct connection *c, enum cause cause, const char *why);
 void connection_cut(struct connection *c, enum cause cause, const char *why);
 void connection_take(struct connection *c, const Coord__V1__ZooKeeperDown *item);
 /* Answers the four-letter words whose figures have come, or never will. */
-void connections_take_figures(struct relay *r);
+void connections_take_stats(struct relay *r);
 void connections_settle(struct relay *r);
 /* Once a second: says how many warnings were left out. */
 void connections_end_warnings(struct relay *r);
@@ -181,7 +181,7 @@ void leader_release(struct relay *r);
 
 /* Whether the first WORD_BYTES of a connection are a word, and not a length. */
 bool word_is(const uint8_t *start);
-bool word_needs_figures(const uint8_t *word);
+bool word_needs_stats(const uint8_t *word);
 void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out);
 
 #endif

@@ -126,7 +126,7 @@ void uplink_drop(struct uplink *u, const char *why)
     stream_drop(u->stream);
     u->stream = NULL;
     conn_leave(u->server);
-    connections_take_figures(r);
+    connections_take_stats(r);
 }
 
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
@@ -182,7 +182,7 @@ static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
     }
     if (reply->figures != NULL && reply->figures->probe > r->figures.probe) {
         r->figures = *reply->figures;
-        connections_take_figures(r);
+        connections_take_stats(r);
     }
     if (reply->redirect != NULL && u->stream != NULL) {
         conn_misled(u->server, u->channel);

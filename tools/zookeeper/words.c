@@ -134,7 +134,7 @@ static void say_isro(const struct relay *r, FILE *out)
 static const struct word {
     const char *name;
     void (*say)(const struct relay *r, FILE *out);
-    bool needs_figures;
+    bool needs_stats;
 } words[] = {
     {"ruok", say_ruok, false}, {"isro", say_isro, false}, {"envi", say_envi, false},
     {"srvr", say_srvr, true},  {"stat", say_stat, true},  {"mntr", say_mntr, true},
@@ -157,10 +157,10 @@ bool word_is(const uint8_t *start)
     return true;
 }
 
-bool word_needs_figures(const uint8_t *word)
+bool word_needs_stats(const uint8_t *word)
 {
     const struct word *w = find(word);
-    return w != NULL && w->needs_figures;
+    return w != NULL && w->needs_stats;
 }
 
 void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out)
@@ -174,7 +174,7 @@ void word_answer(const struct relay *r, const uint8_t *word, struct buffer *out)
         (void)fprintf(stream,
                       "%.4s is not served; try ruok, isro, envi, conf, srvr, stat or mntr.\n",
                       (const char *)word);
-    else if (w->needs_figures && uplink_any(r) == NULL)
+    else if (w->needs_stats && uplink_any(r) == NULL)
         (void)fputs("This ZooKeeper instance is not currently serving requests\n", stream);
     else
         w->say(r, stream);
