@@ -9,11 +9,13 @@ add_executable(coord-bench
     locks.c
     main.c
     nodes.c
+    orders.c
     pool.c
     process.c
     report.c
     servers.c
     silence.c
+    steady.c
     timeline.c
     util.c
     waiting.c

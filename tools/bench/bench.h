@@ -76,15 +76,19 @@ void write_throughput_1000(void);
 void write_throughput_100x1(void);
 void write_throughput(void);
 void write_beside_readers(void);
+void write_steady_3000(void);
+void write_steady_10000(void);
 void read_throughput(void);
 void read_throughput_1000(void);
 void read_throughput_100x1(void);
 void lock_cycle(void); /* locks.c */
 void lock_contended(void);
+void lock_orders(void);
 void lock_holder_killed(void);
 void lock_hold(void);
 void election(void); /* election.c */
 void failover(void); /* failover.c */
+void failover_idle(void);
 void leader_silent(void);
 void election_close(void);
 void servers_alone(void); /* idle.c */
@@ -94,10 +98,12 @@ void sessions_20000(void);
 void sessions_2000conns(void);
 void watch_fanout(void); /* watches.c */
 void watch_fanout_1000conns(void);
+void watch_value(void);
 void watch_session(void);
 void watches_idle(void); /* waiting.c */
 void lock_line(void);
 void nodes_100k(void); /* nodes.c */
 void nodes_1m(void);
+void write_keys(void);
 
 #endif

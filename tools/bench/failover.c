@@ -51,10 +51,11 @@ static int leader_pid(const struct servers *now)
     return now->list[at].pid;
 }
 
-static uint64_t kill_leader(const char *path)
+static uint64_t kill_leader(const char *path, uint32_t quiet_ms)
 {
     struct servers now = look(BACK_MS);
     int pid = leader_pid(&now);
+    sleep_ms(quiet_ms);
     uint64_t began = clock_ns();
     if (kill(pid, SIGKILL) != 0)
         die("kill: %s", strerror(errno));
@@ -69,7 +70,7 @@ static uint64_t kill_leader(const char *path)
     return took;
 }
 
-void failover(void)
+static void kill_leaders(bool idle)
 {
     struct samples all = {.us = NULL};
     uint32_t count = count_or(KILLS_COUNT);
@@ -82,7 +83,8 @@ void failover(void)
     for (uint32_t i = 0; i < count; i++) {
         timeline_start();
         write_on(path);
-        uint64_t took = kill_leader(path);
+        uint64_t took =
+            kill_leader(path, idle ? QUIET_MS + phase_ms(QUIET_SPREAD_MS, i, count) : 0);
         samples_add(&all, took);
         report("%s%.1f", i == 0 ? "\"each_ms\":[" : ",", (double)took / NS_PER_MS);
     }
@@ -93,6 +95,16 @@ void failover(void)
     report_latencies("", &all);
     samples_release(&all);
     conns_close(1);
+}
+
+void failover(void)
+{
+    kill_leaders(false);
+}
+
+void failover_idle(void)
+{
+    kill_leaders(true);
 }
 
 /* ---- a silent leader ---- */

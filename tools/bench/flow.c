@@ -218,3 +218,46 @@ void read_throughput_100x1(void)
 {
     many(READ, 100, 100);
 }
+
+/* ---- at a fixed rate ---- */
+
+static void on_written(void *due_ns, const coord_result *result)
+{
+    if (result->error != COORD_OK)
+        die("write: %s: %s", coord_error_name(result->error), result->detail);
+    steady_answered(*(uint64_t *)due_ns);
+    free(due_ns);
+}
+
+static void write_due(uint32_t client, uint32_t key, uint64_t due_ns)
+{
+    uint64_t *context = allocate(1, sizeof *context);
+    char path[32];
+    *context = due_ns;
+    key_path(key, path);
+    check(coord_set_async(conns[client].session, path, value, VALUE_BYTES, NULL, CALL_MS,
+                          on_written, context),
+          path);
+}
+
+static void sleep_ns(uint32_t ns)
+{
+    (void)nanosleep(&(struct timespec){.tv_nsec = ns}, NULL);
+}
+
+static void write_steady(uint32_t per_second)
+{
+    conns_open(STEADY_CLIENTS);
+    steady_measure(&(struct steady_service){write_due, sleep_ns}, per_second);
+    conns_close(STEADY_CLIENTS);
+}
+
+void write_steady_3000(void)
+{
+    write_steady(3000);
+}
+
+void write_steady_10000(void)
+{
+    write_steady(10000);
+}

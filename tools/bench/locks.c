@@ -1,5 +1,6 @@
-/* locks.c - a lock alone, a lock that fifty want, and a lock whose holder is killed. */
+/* locks.c - a lock alone, one that fifty want, one for each order, and a killed holder. */
 #define _GNU_SOURCE
+#include <coord/recipes.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -74,6 +75,25 @@ void lock_contended(void)
     report_latencies("", &all);
     samples_release(&all);
     conns_close(CONTENDERS);
+}
+
+/* ---- a transient lock for each order ---- */
+
+static void lock_order(uint32_t client, const char *path)
+{
+    coord_lock_options terms = COORD_LOCK_OPTIONS_INIT;
+    coord_lock *lock = NULL;
+    terms.transient = true;
+    check(coord_lock_path(conns[client].session, path, &terms, CALL_MS, &lock), "acquire");
+    check(coord_unlock(lock, CALL_MS), "release");
+}
+
+void lock_orders(void)
+{
+    conns_open(ORDER_CLIENTS);
+    coord_node_close(node_open(conns[0].session, ORDERS_PATH));
+    orders_measure(lock_order);
+    conns_close(ORDER_CLIENTS);
 }
 
 /* ---- a holder is killed ---- */

@@ -25,13 +25,18 @@ enum {
     CYCLES_COUNT = 1000,
     CYCLES_UNCOUNTED = 20,
     CONTENDERS = 50,
+    ORDER_CLIENTS = 100,
+    STEADY_CLIENTS = 100,
+    STEADY_KEYS = 200000,
     CANDIDATES = 10,
     TRANSFERS_COUNT = 50,
     LEAD_MS = 20,
     KILLS_COUNT = 5,
-    WRITING_MS = 1000,   /* before a kill */
-    RESTARTED_MS = 1000, /* after a killed server serves again */
-    AGAIN_MS = 10,       /* after a write that failed */
+    WRITING_MS = 1000,     /* before a kill */
+    QUIET_MS = 1500,       /* before the kill of an idle leader */
+    QUIET_SPREAD_MS = 250, /* and up to so much more */
+    RESTARTED_MS = 1000,   /* after a killed server serves again */
+    AGAIN_MS = 10,         /* after a write that failed */
     WATCHES = 1000,
     FANOUT_WRITES_COUNT = 50,
     FANOUT_PAUSE_MS = 20,
@@ -115,6 +120,22 @@ void report_timelines(void);
 void holder_announce(uint32_t lease_ms);
 /* `succeed` acquires the same lock, releases it, and returns when it got it, as clock_ns(). */
 void holders_kill(uint64_t (*succeed)(void));
+
+/* ---- orders.c ---- */
+
+#define ORDERS_PATH "/bench/orders"
+/* `cycle` locks and unlocks a new path. Each of the ORDER_CLIENTS calls it from its own thread. */
+void orders_measure(void (*cycle)(uint32_t client, const char *path));
+
+/* ---- steady.c ---- */
+
+struct steady_service {
+    /* Sends a write. Its answer must lead to steady_answered(due_ns), in any thread. */
+    void (*write)(uint32_t client, uint32_t key, uint64_t due_ns);
+    void (*wait)(uint32_t ns); /* at most so long, while answers are handled */
+};
+void steady_measure(const struct steady_service *service, uint32_t per_second);
+void steady_answered(uint64_t due_ns);
 
 /* ---- silence.c ---- */
 

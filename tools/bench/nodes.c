@@ -12,7 +12,13 @@ static struct {
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     uint32_t begun, done, count;
+    void (*name)(uint32_t number, char path[32]);
 } making = {.mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+
+static void path_in_folder(uint32_t number, char path[32])
+{
+    (void)snprintf(path, 32, "/bench/nodes/%u/%u", number / FOLDER_NODES, number % FOLDER_NODES);
+}
 
 static void make_next(struct conn *c);
 
@@ -30,7 +36,7 @@ static void on_made(void *context, const coord_result *result)
 static void make_next(struct conn *c)
 {
     coord_write_options create = COORD_WRITE_OPTIONS_INIT;
-    char path[64];
+    char path[32];
     pthread_mutex_lock(&making.mutex);
     uint32_t number = making.begun;
     making.begun += number < making.count;
@@ -38,16 +44,16 @@ static void make_next(struct conn *c)
     if (number == making.count)
         return;
     create.flags = COORD_CREATE | COORD_PARENTS;
-    (void)snprintf(path, sizeof path, "/bench/nodes/%u/%u", (unsigned)(number / FOLDER_NODES),
-                   (unsigned)(number % FOLDER_NODES));
+    making.name(number, path);
     check(coord_set_async(c->session, path, value, VALUE_BYTES, &create, CALL_MS, on_made, c),
           path);
 }
 
-static void make(uint32_t count)
+static void make(uint32_t count, void (*name)(uint32_t, char[32]))
 {
     uint64_t before_kib = servers_rss_kib();
     making.count = count;
+    making.name = name;
     conns_open(MAKERS);
     meter_start();
     for (uint32_t i = 0; i < MAKERS * MADE_AT_ONCE; i++)
@@ -66,10 +72,15 @@ static void make(uint32_t count)
 
 void nodes_100k(void)
 {
-    make(count_or(NODES_100K));
+    make(count_or(NODES_100K), path_in_folder);
 }
 
 void nodes_1m(void)
 {
-    make(count_or(NODES_1M));
+    make(count_or(NODES_1M), path_in_folder);
+}
+
+void write_keys(void)
+{
+    make(count_or(STEADY_KEYS), key_path);
 }

@@ -1,6 +1,7 @@
 /* watches.c - one node, and a thousand watches of it that are told of each write. */
 #define _GNU_SOURCE
 #include <stdatomic.h>
+#include <string.h>
 
 #include "tools/bench/bench.h"
 
@@ -11,6 +12,7 @@ enum {
 static struct {
     coord_watch *watches[WATCHES];
     uint32_t clients;
+    uint32_t flags; /* of each watch, beside COORD_WATCH_CONTENT */
     atomic_uint told;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -20,7 +22,12 @@ static struct {
 static void on_event(void *context, const coord_event *event)
 {
     (void)context;
-    if (event->kind != COORD_EVENT_CONTENT || atomic_fetch_add(&fanout.told, 1) + 1 != WATCHES)
+    if (event->kind != COORD_EVENT_CONTENT)
+        return;
+    if ((fanout.flags & COORD_WATCH_VALUE) != 0 &&
+        (event->value == NULL || memcmp(event->value, value, VALUE_BYTES) != 0))
+        die("an event lacks the new value");
+    if (atomic_fetch_add(&fanout.told, 1) + 1 != WATCHES)
         return;
     pthread_mutex_lock(&fanout.mutex);
     fanout.last_ns = clock_ns();
@@ -47,8 +54,9 @@ static uint64_t wait_for_the_last(uint64_t began_ns)
 
 static void watch_open(uint32_t i)
 {
-    check(coord_watch_open(conns[i % fanout.clients].session, "/bench/watched", COORD_WATCH_CONTENT,
-                           on_event, NULL, CALL_MS, NULL, &fanout.watches[i]),
+    check(coord_watch_open(conns[i % fanout.clients].session, "/bench/watched",
+                           COORD_WATCH_CONTENT | fanout.flags, on_event, NULL, CALL_MS, NULL,
+                           &fanout.watches[i]),
           "watch");
 }
 
@@ -69,6 +77,7 @@ static void fan_out(uint32_t clients, uint32_t writes, uint32_t pause_ms)
     report_memory("watch", &before, WATCHES);
     meter_start();
     for (uint32_t i = 0; i < writes; i++) {
+        value[0] ^= 1;
         uint64_t began = clock_ns();
         check(coord_node_set(node, value, VALUE_BYTES, NULL, CALL_MS, NULL), "write");
         uint64_t answered = clock_ns() - began, told = wait_for_the_last(began);
@@ -97,6 +106,12 @@ void watch_fanout(void)
 void watch_fanout_1000conns(void)
 {
     fan_out(WATCHES, count_or(FANOUT_WRITES_COUNT), FANOUT_PAUSE_MS);
+}
+
+void watch_value(void)
+{
+    fanout.flags = COORD_WATCH_VALUE;
+    watch_fanout_1000conns();
 }
 
 void watch_session(void)

@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 
+import distance
 import machine
 import prepare
 import table
@@ -19,7 +20,7 @@ from results import Results, last_run
 from rows import COMPARISON, CPU, P50, RATE, Row, Table
 from services import RELAY, generator_of
 from turns import FAILURES, Turns
-from workloads import CELLS, OURS, RELAYED, RELEASE
+from workloads import CELLS, OURS, RELAYED, RELEASE, WORKLOADS
 
 PAGE = pathlib.Path(prepare.ROOT, "docs/reference/performance.md")
 ENDINGS = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
@@ -79,7 +80,7 @@ def _prepare(services: set[str], options: argparse.Namespace, top: str) -> None:
     prepare.cache_server(options.bin)
     if RELEASE in services:
         options.release_bin = os.path.abspath(options.release_bin or prepare.last_release())
-        prepare.generator(options.release_bin, generator_of(RELEASE, top))
+        prepare.generator(options.release_bin, generator_of(RELEASE, top), f"{prepare.ROOT}/tests/bench/last_release.c")
         prepare.cache_server(options.release_bin)
     peers = {prepare.base(name) for name in services - set(CELLS)} | ({"zookeeper"} if RELAYED in services else set())
     for name in peers:
@@ -117,6 +118,8 @@ def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
     with machine.locked(options.lock), \
             tempfile.TemporaryDirectory(prefix="coord-compare-", dir=os.path.abspath(options.top)) as top:
         _prepare({name for row in rows for name in row.services}, options, top)
+        if any(WORKLOADS[row.workload].distant for row in rows):
+            distance.isolate()
         try:
             if options.nice:
                 machine.set_niceness("self", options.nice)

@@ -78,6 +78,16 @@ def cpu_s(folder: str) -> float:
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids_in(folder))
 
 
+def disk_bytes(folder: str) -> int:
+    """How much was written to the block device that holds the folder; 0 if there is none."""
+    os.sync()
+    device = os.stat(folder).st_dev
+    with contextlib.suppress(FileNotFoundError), \
+            open(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat", encoding="ascii") as file:
+        return 512 * int(file.read().split()[6])
+    return 0
+
+
 def description() -> str:
     with open("/proc/cpuinfo", encoding="latin-1") as file:
         model = next((line.partition(":")[2].strip() for line in file

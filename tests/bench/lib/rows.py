@@ -4,10 +4,11 @@ import dataclasses
 from typing import Any, NamedTuple
 
 from workloads import (BYZANTINE, CELLS, COLD_START, ETCD, ETCD_TLS, FAILOVER, IDLE, LEADER, OURS,
-                       OURS_TLS, PEERS, RELAYED, RELEASE, SILENT, STOCK, TUNED, WORKLOADS, ZOOKEEPER)
+                       OURS_TLS, PEERS, REDIS, RELAYED, RELEASE, SILENT, STOCK, TUNED, WORKLOADS, ZOOKEEPER)
 
 P50, RATE, CPU = "p50_us", "ops_per_s", "server_cpu_pct"
 RSS, PER_SESSION, CACHED = "server_rss_kib", "servers_bytes_per_session", "thousand_p50_us"
+P99, DISK = "p99_us", "disk_bytes_per_op"
 
 
 class Entry(NamedTuple):
@@ -41,7 +42,7 @@ class Row:
             else:
                 workload = f"stale-{self.workload}" if self.stale else self.workload
             found += [Entry(name, workload, placement) for placement in
-                      (LEADER if name in CELLS else WORKLOADS[workload].placements)]
+                      (LEADER if name in (*CELLS, REDIS) else WORKLOADS[workload].placements)]
         return found
 
     @property
@@ -74,6 +75,12 @@ def _silent(until: str, field: str, ceiling_us: int) -> list[Row]:
             Row(_TUNED, SILENT, field, 0, 0, 10, against=(TUNED,), beside="")]
 
 
+def _steady(rate: int, target: float, budget_s: float) -> list[Row]:
+    return _all([Row(f"{rate:,} writes a second over 200,000 nodes, for a minute, p99", "", P99, target, budget_s),
+                 Row("... bytes that reach the disk per write, on all servers", "", DISK, 0, 0)],
+                workload=f"write-steady-{rate}", turns=1, beside="")
+
+
 _TUNED = "... against etcd with a 350 ms timeout"
 _WRITE = "write, 1 in flight, p50", "write-latency", P50
 _WRITES = "writes, 1,000 in flight on 10 connections", "write-throughput-1000", RATE
@@ -83,7 +90,7 @@ _READS = "reads, 1,000 in flight on 10 connections", "read-throughput-1000", RAT
 _READERS = "reads, 100 clients with 1 each", "read-throughput-100x1", RATE
 _LOCK = "lock and unlock, free, p50", "lock-cycle", P50
 _WATCHES = "1,000 watches on 100 connections, last one notified, p50", "watch-fanout", P50
-_KILL = "leader's process killed, until the next write", FAILOVER, P50
+_KILL = "leader's process killed under writes, until the next write", FAILOVER, P50
 _SESSION = "memory of all servers per idle connection with a session"
 
 COMPARISON = Table("comparison", [
@@ -107,6 +114,7 @@ COMPARISON = Table("comparison", [
     Row("... with a witness", "holder-killed", P50, 0.03, 0, variant="holder-witnessed"),
     _main(*_KILL, 0.07, 170, 12),
     Row(_TUNED, FAILOVER, P50, 0.15, 15, 6, against=(TUNED,), beside=""),
+    Row("idle leader's process killed, until a write returns", "failover-idle", P50, 0, 55, 5, beside=""),
     *_silent("a write returns", P50, 550000),
     *_silent("a waiter has its lock", "waiter_p50_us", 700000),
     *_silent("a watcher has its event", "watcher_p50_us", 700000),
@@ -116,6 +124,17 @@ COMPARISON = Table("comparison", [
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
     Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
+])
+
+USES = Table("uses", [
+    Row("a transient lock for each order, 100 clients, against Redlock", "lock-orders", RATE, 1.5, 20, 6,
+        against=(REDIS,)),
+    Row("... against ZooKeeper's recipe", "lock-orders", RATE, 6, 10, against=(ZOOKEEPER,), beside=""),
+    Row("a new value reaches 1,000 watchers on 1,000 connections, p50", "watch-value", P50, 0.45, 28),
+    Row("`coordctl get`, 10 ms each way, against etcdctl", "command-get", P50, 1, 6, 3, against=(ETCD,)),
+    Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
+    *_steady(3000, 1, 220),
+    *_steady(10000, 0, 188),
 ])
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),

@@ -42,7 +42,8 @@ def rounds(results: Results, rows: list[Row], has_time: Callable[[], bool], fixe
                    and len(results.rounds(row)) < min(number, fixed or row.turns)]
             if due and (fixed or number == 1 or has_time()):
                 yield _round(results, due)
-    for row in rows:  # a single turn that failed is tried once more
+    # A single turn that failed is tried once more, however many rows it serves.
+    for row in {(row.workload, *row.services): row for row in reversed(rows)}.values():
         if row.turns == 1 and not all(results.best(row, name) for name in row.services):
             number, entries = _round(results, [row])
             yield number - 1, [entry for entry in entries if not results.values(entry, row.field)]

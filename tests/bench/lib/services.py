@@ -11,10 +11,11 @@ import subprocess
 import time
 from collections.abc import Callable
 
+import distance
 import health
 import tls
-from machine import STOP_S, await_ends, cpu_s, pids_in, rss_kib, run
-from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, OURS_TLS, RELAYED, RELEASE,
+from machine import STOP_S, await_ends, cpu_s, disk_bytes, pids_in, rss_kib, run
+from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, KEYS, OURS_TLS, RELAYED, RELEASE,
                        Workload)
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -51,6 +52,7 @@ class Service:
         self.common = ["--medium", options.medium]
         self.start_us = 0  # how long it took until all served
         self.paused = False
+        self.has_keys = False  # those of the steady workloads
 
     def load(self, workload: Workload, placement: str, turn: int) -> dict:
         if workload.name == COLD_START:
@@ -62,6 +64,18 @@ class Service:
             began, before = time.monotonic(), cpu_s(self.folder)
             time.sleep(IDLE_S)
             return {"server_cpu_pct": 100 * (cpu_s(self.folder) - before) / (time.monotonic() - began)}
+        if workload.distant:
+            return distance.measure([*self.tool(), *workload.arguments.split()])
+        if not workload.steady:
+            return self._generate(workload, placement, turn)
+        if not self.has_keys:
+            self._generate(KEYS, placement, turn)
+            self.has_keys = True
+        written = disk_bytes(self.folder)
+        line = self._generate(workload, placement, turn)
+        return line | {"disk_bytes_per_op": (disk_bytes(self.folder) - written) // max(line["ops"], 1)}
+
+    def _generate(self, workload: Workload, placement: str, turn: int) -> dict:
         return json.loads(run([*self.program(workload), *self.common, "--rep", str(turn),
                                "--warmup", "0", "--restart", self.restart(),
                                *self.placement(placement), *workload.command], workload.limit_s))
@@ -157,6 +171,18 @@ class Coord(Service):
     def _ctl(self, *arguments: str) -> str:
         return run([*self._client(self._binary("coordctl")), *arguments], RESUME_S)
 
+    def _leader(self) -> int:
+        for member in json.loads(self._ctl("status", "-o", "json"))["members"]:
+            if member["role"] == "leader":
+                return member["id"]
+        raise RuntimeError("the cell has no leader")
+
+    def tool(self) -> list[str]:
+        """coordctl is told only of the followers."""
+        followers = self.endpoints.split(",")
+        del followers[self._leader() - 1]
+        return [self._binary("coordctl"), "--endpoints", ",".join(followers)]
+
     def resume(self):
         """A pause outlasts the leader's lease. The election is over when a write succeeds."""
         super().resume()
@@ -198,12 +224,6 @@ class Relayed(Coord):
             self._spawn(number)
         self.resume()
 
-    def _leader(self) -> int:
-        for member in json.loads(self._ctl("status", "-o", "json"))["members"]:
-            if member["role"] == "leader":
-                return member["id"]
-        raise RuntimeError("the cell has no leader")
-
     @staticmethod
     def _relays(port: int) -> bool:
         with contextlib.suppress(OSError), socket.create_connection((HOST, port), RESUME_S) as s:
@@ -235,11 +255,22 @@ class Peer(Service):
     def start(self):
         self.start_us = int(self._cluster("start"))
 
-    def program(self, workload=None):
+    @property
+    def endpoints(self) -> str:
         with open(os.path.join(self.folder, "endpoints"), encoding="ascii") as file:
-            endpoints = file.read().strip()
+            return file.read().strip()
+
+    def tool(self) -> list[str]:
+        """etcdctl is told only of the leader."""
+        for server in json.loads(run(["etcdctl", "--endpoints", self.endpoints, "endpoint", "status", "-w", "json"],
+                                     RESUME_S)):
+            if server["Status"].get("leader") == server["Status"]["header"]["member_id"]:
+                return ["etcdctl", "--endpoints", server["Endpoint"]]
+        raise RuntimeError("etcd has no leader")
+
+    def program(self, workload=None):
         secure = ["env", f"ETCD_LOAD_TLS={self.folder}/tls"] if self.name == ETCD_TLS else []
-        return [*secure, *self._loader(workload), "--endpoints", endpoints, "--pids", self.folder]
+        return [*secure, *self._loader(workload), "--endpoints", self.endpoints, "--pids", self.folder]
 
     def placement(self, placement):
         return ["--placement", placement]

@@ -6,42 +6,41 @@ import statistics
 
 from intervals import Interval
 from results import Results
-from rows import CACHED, CPU, PER_SESSION, RATE, RSS, Row, Table
-from workloads import BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER
+from rows import CACHED, CPU, DISK, PER_SESSION, RATE, RSS, Row, Table
+from workloads import BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, REDIS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER
 
 MEMBERS = 5
 TITLES = {OURS: "Coord", RELEASE: "last release", OURS_TLS: "Coord with TLS", BYZANTINE: "Byzantine",
           RELAYED: "through relays", ETCD: "etcd", TUNED: "etcd", ETCD_TLS: "etcd with TLS",
-          ZOOKEEPER: "ZooKeeper", STOCK: "ZooKeeper"}
+          ZOOKEEPER: "ZooKeeper", STOCK: "ZooKeeper", REDIS: "Redis"}
+UNITS = {RATE: (1, "/s"), CACHED: (1, " ns"), CPU: (1, " %"), RSS: (MEMBERS * 1024, " MiB"),
+         PER_SESSION: (1024, " KiB"), DISK: (1000, " kB")}
+DIGITS = 3
+PAGE_DIGITS = 2  # runs differ by a tenth, so a third digit would tell a reader nothing
 
 
-def shown(field: str, number: float) -> str:
-    if field == RATE:
-        return f"{number:,.0f}/s"
-    if field == CACHED:
-        return f"{number:,.0f} ns"
-    if field == CPU:
-        return f"{number:.2f} %"
-    if field == RSS:
-        return f"{number / MEMBERS / 1024:.1f} MiB"
-    if field == PER_SESSION:
-        return f"{number / 1024:.1f} KiB"
-    if round(number) < 1000:
-        return f"{number:.0f} us"
-    return f"{number / 1000:,.0f} ms" if number >= 100000 else f"{number / 1000:.2f} ms"
+def rounded(number: float, digits: int) -> str:
+    """With so many significant digits."""
+    scientific = f"{number:.{digits - 1}e}"
+    return f"{float(scientific):,.{max(digits - 1 - int(scientific.partition('e')[2]), 0)}f}"
 
 
-def ratio_text(ratio: Interval | None) -> str:
+def shown(field: str, number: float, digits: int = DIGITS) -> str:
+    size, unit = UNITS.get(field, (1, " us") if float(f"{number:.{digits}g}") < 1000 else (1000, " ms"))
+    return rounded(number / size, digits) + unit
+
+
+def ratio_text(ratio: Interval | None, digits: int = DIGITS) -> str:
     if ratio is None:
         return "-"
-    mean, low, high = (f"{n:.{3 if ratio.mean < 0.1 else 2}f}" for n in (ratio.mean, ratio.low, ratio.high))
-    return mean if math.isinf(ratio.width) else f"{mean} ({low} to {high})"
+    mean = rounded(ratio.mean, digits)
+    return mean if math.isinf(ratio.width) else f"{mean} ({rounded(ratio.low, digits)} to {rounded(ratio.high, digits)})"
 
 
-def _figure(results: Results, row: Row, service: str) -> str:
+def _figure(results: Results, row: Row, service: str, digits: int) -> str:
     values = results.values(results.best(row, service), row.field)
     paired = [values[n] for n in results.rounds(row) if n in values]
-    return shown(row.field, statistics.geometric_mean(paired)) if paired else "-"
+    return shown(row.field, statistics.geometric_mean(paired), digits) if paired else "-"
 
 
 def _side(row: Row, ratio: Interval, bound: float, words: tuple[str, str]) -> str:
@@ -75,16 +74,17 @@ def _markdown(rows: list[dict[str, str]]) -> list[str]:
 
 
 def _cells(results: Results, row: Row, judged: bool) -> dict[str, str]:
+    digits = DIGITS if judged else PAGE_DIGITS
     ratio, beside = results.ratio(row, *row.against), results.ratio(row, row.beside)
-    cells = {"": row.label, **{TITLES[name]: _figure(results, row, name) for name in (row.ours, *row.against)},
-             "ratio": ratio_text(ratio)}
+    cells = {"": row.label, **{TITLES[name]: _figure(results, row, name, digits) for name in (row.ours, *row.against)},
+             "ratio": ratio_text(ratio, digits)}
     if judged:
         cells["width"] = f"{100 * ratio.width:.0f} %" if ratio and math.isfinite(ratio.width) else "-"
         cells["target"] = verdict(results, row)
     if beside and row.beside == OURS:
-        cells |= {"plain Coord": _figure(results, row, OURS), "ratio to plain": ratio_text(beside)}
+        cells |= {"plain Coord": _figure(results, row, OURS, digits), "ratio to plain": ratio_text(beside, digits)}
     elif beside and judged:
-        cells |= {TITLES[RELEASE]: _figure(results, row, RELEASE),
+        cells |= {TITLES[RELEASE]: _figure(results, row, RELEASE, digits),
                   "ratio to it": f"{ratio_text(beside)}: {_side(row, beside, 1, ('better', 'WORSE'))}"}
     return {**cells, "turns": str(len(results.rounds(row)))}
 
@@ -95,21 +95,22 @@ def _measured(results: Results, rows: list[Row]) -> list[Row]:
 
 def figures(results: Results, rows: list[Row], judged: bool) -> list[str]:
     """Only a judged table has the targets and the last release."""
-    return _markdown([_cells(results, row, judged) for row in _measured(results, rows)])
+    columns = {"": "-"} | {TITLES[name]: "-" for row in rows for name in (row.ours, *row.against)}
+    return _markdown([columns | _cells(results, row, judged) for row in _measured(results, rows)])
 
 
 def costs(results: Results, rows: list[Row], judged: bool) -> list[str]:
     """The CPU time of an operation, and how many writes share a slot."""
-    found = []
+    found, digits = [], DIGITS if judged else PAGE_DIGITS
     for row in _measured(results, [row for row in rows if row.field == RATE and row.beside]):
         cells, slots = {"CPU time per operation: servers + generator": row.label}, {}
         for name in row.services if judged else (row.ours, *row.against):
             entry = results.best(row, name)
             count, servers, load = (sum(results.values(entry, field).values())
                                     for field in ("ops", "server_cpu_s", "client_cpu_s"))
-            cells[TITLES[name]] = f"{1e6 * servers / count:,.1f} + {1e6 * load / count:,.1f} us" if count else "-"
+            cells[TITLES[name]] = " + ".join(rounded(1e6 * s / count, digits) for s in (servers, load)) + " us" if count else "-"
             if shared := results.values(entry, "writes_per_slot"):
-                slots[f"writes per slot, {TITLES[name]}"] = f"{statistics.median(shared.values()):.0f}"
+                slots[f"writes per slot, {TITLES[name]}"] = rounded(statistics.median(shared.values()), digits)
         found.append(cells | slots)
     return _markdown(found)
 

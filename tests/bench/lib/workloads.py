@@ -7,6 +7,7 @@ OURS_TLS, BYZANTINE, RELAYED = "coord-tls", "coord-byzantine", "coord-relays"
 CELLS = (OURS, OURS_TLS, RELEASE, BYZANTINE, RELAYED)  # in the order of their ports
 ETCD, TUNED, ETCD_TLS = "etcd", "etcd-tuned", "etcd-tls"
 ZOOKEEPER, STOCK = "zookeeper", "zookeeper-stock"  # only the second misses a stopped leader
+REDIS = "redis"
 PEERS = (ETCD, ZOOKEEPER)
 
 COLD_START, IDLE, FAILOVER, SILENT = "cold-start", "idle", "failover", "leader-silent"
@@ -28,6 +29,8 @@ class Workload:
     servers: str = LOADED
     together: bool = False  # it mostly waits, so all services take their turn at once
     limit_s: float = 30     # a longer turn has failed
+    distant: bool = False   # the arguments are those of coordctl and etcdctl, which run far from the servers
+    steady: bool = False    # it needs KEYS, and the bytes that reach the disk are counted
 
     @property
     def command(self) -> list[str]:
@@ -39,6 +42,7 @@ class Workload:
 
 
 _TIMED = "--seconds 0.5"
+KEYS = Workload("write-keys", limit_s=120)
 
 
 def _flows(kind: str, count: int) -> list[Workload]:
@@ -59,16 +63,23 @@ WORKLOADS = {w.name: w for w in [
     Workload("lock-cycle", "--details --count 80", LEADER),
     Workload("lock-contended", _TIMED),
     Workload("watch-fanout", "--count 15"),
+    Workload("lock-orders", "--seconds 0.8"),
+    Workload("watch-value", "--count 11"),
+    Workload("command-get", "get /bench/k000000", LEADER, distant=True),
+    Workload("command-lock", "lock /bench/command -- true", LEADER, distant=True),
     Workload("election", "--count 11"),
     Workload("election-close", "--count 11"),
     Workload(IDLE, "", LEADER, servers=RESTED, together=True),
     Workload("holder-killed", "--count 1", LEADER, servers=RESTED, together=True),
     Workload("holder-witnessed", "--count 1 --witness", program="holder-killed"),
     Workload("sessions-cpu", "--seconds 4", LEADER, "sessions-2000conns", RESTED, limit_s=60),
+    *(Workload(f"write-steady-{rate}", "--seconds 60", LEADER, servers=RESTED, limit_s=80, steady=True)
+      for rate in (3000, 10000)),
     Workload(COLD_START, "", SPREAD, servers=FRESH),
     Workload("sessions-2000conns", "--seconds 0.1", SPREAD, servers=FRESH, limit_s=60),
     Workload("sessions-300conns", "--seconds 0.1 --count 300", SPREAD, "sessions-2000conns", FRESH, limit_s=60),
     Workload("rss-100k", "", SPREAD, servers=FRESH, limit_s=60),
     Workload(SILENT, "--count 1", ("follower",), servers=OWN, together=True),
+    Workload("failover-idle", "--count 1 --seconds 0.3", SPREAD, servers=OWN),
     Workload(FAILOVER, "--count 1 --seconds 0.3", SPREAD, servers=OWN),
 ]}

@@ -22,7 +22,8 @@ struct plan {
 
 static struct {
     struct plan plan;
-    uint64_t until_ns;
+    int poller;
+    uint64_t until_ns, heard_ns, nudged_ns;
     uint32_t begun, running;
     struct samples latencies;
 } flow;
@@ -71,50 +72,69 @@ static void begin(struct call *call)
 
 void flow_answered(struct call *call)
 {
+    if (call->paced) {
+        steady_answered(call->began_ns);
+        free(call);
+        return;
+    }
     if (!flow.plan.first_writes || call->link == 0)
         samples_add(&flow.latencies, clock_ns() - call->began_ns);
     flow.running--;
     begin(call);
 }
 
-static void await_answers(int poller)
+static void poll_links(uint32_t count)
+{
+    flow.poller = epoll_create1(EPOLL_CLOEXEC);
+    flow.heard_ns = flow.nudged_ns = clock_ns();
+    for (uint32_t link = 0; link < count; link++) {
+        struct epoll_event event = {.events = EPOLLIN, .data.u32 = link};
+        if (epoll_ctl(flow.poller, EPOLL_CTL_ADD, link_fd(link), &event) != 0)
+            die("cannot poll a connection");
+    }
+}
+
+static void receive(uint32_t timeout_ns)
 {
     struct epoll_event ready[READY_MAX];
-    for (uint32_t silent_ms = 0; flow.running > 0;) {
-        int count = epoll_wait(poller, ready, READY_MAX, NUDGE_MS);
-        for (int i = 0; i < count; i++) {
-            link_receive(ready[i].data.u32);
-            link_flush(ready[i].data.u32);
-        }
-        silent_ms = count > 0 ? 0 : silent_ms + NUDGE_MS;
-        if (silent_ms > PATIENCE_MS || clock_ns() > flow.until_ns + 600ULL * NS_PER_S)
-            die("%u calls got no answer", flow.running);
-        for (uint32_t i = 0; count == 0 && i < flow.plan.clients && i < servers_count(); i++)
-            link_nudge(i);
+    int count = epoll_pwait2(flow.poller, ready, READY_MAX,
+                             &(struct timespec){.tv_nsec = timeout_ns}, NULL);
+    for (int i = 0; i < count; i++) {
+        link_receive(ready[i].data.u32);
+        link_flush(ready[i].data.u32);
     }
+    uint64_t now = clock_ns();
+    if (count > 0)
+        flow.heard_ns = flow.nudged_ns = now;
+    if (now > flow.heard_ns + (uint64_t)PATIENCE_MS * NS_PER_MS ||
+        now > flow.until_ns + 600ULL * NS_PER_S)
+        die("some calls got no answer");
+    if (now < flow.nudged_ns + (uint64_t)NUDGE_MS * NS_PER_MS)
+        return;
+    flow.nudged_ns = now;
+    for (uint32_t i = 0; i < flow.plan.clients && i < servers_count(); i++)
+        link_nudge(i);
 }
 
 /* Leaves the calls' latencies in flow.latencies. */
 static void drive(struct plan plan)
 {
     struct call *calls = allocate(plan.inflight, sizeof *calls);
-    int poller = epoll_create1(EPOLL_CLOEXEC);
+    poll_links(plan.clients);
     samples_release(&flow.latencies);
     flow.plan = plan;
     flow.begun = 0;
     flow.until_ns = clock_ns() + (uint64_t)(plan.seconds * NS_PER_S);
     for (uint32_t link = 0; link < plan.clients; link++) {
-        struct epoll_event event = {.events = EPOLLIN, .data.u32 = link};
-        if (epoll_ctl(poller, EPOLL_CTL_ADD, link_fd(link), &event) != 0)
-            die("cannot poll a connection");
         for (uint32_t i = link; i < plan.inflight; i += plan.clients) {
             calls[i] = (struct call){.link = link, .random = i + 1};
             begin(&calls[i]);
         }
         link_flush(link);
     }
-    await_answers(poller);
-    (void)close(poller);
+    while (flow.running > 0)
+        receive(NUDGE_MS * NS_PER_MS);
+    (void)close(flow.poller);
     free(calls);
 }
 
@@ -209,4 +229,34 @@ void make_nodes(uint32_t count)
     report("\"nodes\":%u,\"servers_bytes_per_node\":%.0f,", count,
            ((double)servers_rss_kib() - (double)before_kib) * 1024 / count);
     links_close(MAKERS);
+}
+
+void make_keys(uint32_t count)
+{
+    open_with_keys(MAKERS);
+    make(next_key, count, MAKERS, MAKERS * MADE_AT_ONCE);
+    links_close(MAKERS);
+    sleep_ms(REST_MS);
+}
+
+static void write_due(uint32_t client, uint32_t key, uint64_t due_ns)
+{
+    struct call *call = allocate(1, sizeof *call);
+    *call = (struct call){.what = WRITE, .link = client, .paced = true, .began_ns = due_ns};
+    key_path(key, call->path);
+    link_ask(call);
+    link_flush(client);
+    if (client % 10 == 0) /* a generator that is behind must not leave answers unread */
+        receive(0);
+}
+
+void steady(uint32_t per_second)
+{
+    flow.plan.clients = STEADY_CLIENTS;
+    flow.until_ns = clock_ns() + (uint64_t)(options.seconds * NS_PER_S);
+    links_open(STEADY_CLIENTS);
+    poll_links(STEADY_CLIENTS);
+    steady_measure(&(struct steady_service){write_due, receive}, per_second);
+    (void)close(flow.poller);
+    links_close(STEADY_CLIENTS);
 }

@@ -14,7 +14,7 @@ enum {
     PATH_BYTES = 256,
 };
 
-/* ---- main.c ---- */
+/* ---- options.c ---- */
 
 struct peer_options {
     bool has_keys; /* an earlier run made them */
@@ -24,6 +24,7 @@ struct peer_options {
     uint32_t cell_leader;
 };
 extern struct peer_options peer;
+const char *peer_start(int argc, char **argv); /* reads the options, and returns the workload */
 
 /* ---- servers.c; servers are numbered from 1 ---- */
 
@@ -42,6 +43,7 @@ enum operation { WRITE, READ, READ_STALE, MAKE };
 struct call {
     enum operation what;
     uint32_t link;
+    bool paced; /* by steady(): its answer frees it, and begins no other call */
     uint64_t began_ns;
     unsigned random;
     struct call *next; /* for the service: borrowed until flow_answered */
@@ -56,6 +58,8 @@ void many(enum operation what, uint32_t clients, uint32_t inflight);
 void beside_readers(void); /* one writer, and stale reads */
 void alternating(void);    /* stale reads and writes in turn, on one connection */
 void make_nodes(uint32_t count);
+void make_keys(uint32_t count);
+void steady(uint32_t per_second);
 
 /* ---- supplied by each service ---- */
 

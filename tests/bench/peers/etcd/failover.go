@@ -15,6 +15,8 @@ import (
 const (
 	killsCount     = 5
 	writesFor      = time.Second // before a kill, and for the timeline after it
+	quietFor       = 1500 * time.Millisecond
+	quietSpread    = 250 * time.Millisecond
 	attemptLimit   = 50 * time.Millisecond
 	attemptPause   = 10 * time.Millisecond
 	failoverLimit  = time.Minute
@@ -72,7 +74,7 @@ func restart(server int) {
 	time.Sleep(withinSeconds(restartedPause))
 }
 
-func failover() {
+func failover(idle bool) {
 	if asked.restart == "" {
 		fail("--restart says how a killed server is started again")
 	}
@@ -82,6 +84,9 @@ func failover() {
 	for i := countOr(killsCount); i > 0; i-- {
 		leading := leader() + 1
 		written := writeOn(c)
+		if idle {
+			time.Sleep(quietFor + phase(quietSpread, i-1, countOr(killsCount)))
+		}
 		killed := time.Now()
 		must(syscall.Kill(pidOf(leading), syscall.SIGKILL), "kill")
 		again := untilWritten(c)

@@ -41,13 +41,14 @@ static void write_on(struct conn *c, const char *path)
         write_once(c, path);
 }
 
-static uint64_t kill_leader(struct conn *c, const char *path)
+static uint64_t kill_leader(struct conn *c, const char *path, uint32_t quiet_ms)
 {
     uint32_t leader = server_leading();
     int pid = server_pid(leader);
     process_named(pid, peer.cell_leader != 0 ? "coordd" : "java");
     timeline_start();
     write_on(c, path);
+    sleep_ms(quiet_ms);
     uint64_t began = clock_ns();
     if (kill(pid, SIGKILL) != 0)
         die("kill: %s", strerror(errno));
@@ -61,7 +62,7 @@ static uint64_t kill_leader(struct conn *c, const char *path)
     return took;
 }
 
-void failover(void)
+static void kill_leaders(bool idle)
 {
     struct samples all = {.us = NULL};
     uint32_t count = count_or(KILLS_COUNT);
@@ -72,7 +73,8 @@ void failover(void)
     links_open(1);
     node_make(conns, path);
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t took = kill_leader(conns, path);
+        uint64_t took =
+            kill_leader(conns, path, idle ? QUIET_MS + phase_ms(QUIET_SPREAD_MS, i, count) : 0);
         samples_add(&all, took);
         report("%s%.1f", i == 0 ? "\"each_ms\":[" : ",", (double)took / NS_PER_MS);
     }
@@ -83,4 +85,14 @@ void failover(void)
     report_latencies("", &all);
     samples_release(&all);
     conn_close(conns);
+}
+
+void failover(void)
+{
+    kill_leaders(false);
+}
+
+void failover_idle(void)
+{
+    kill_leaders(true);
 }

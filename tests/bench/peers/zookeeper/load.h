@@ -72,13 +72,16 @@ void node_make(struct conn *c, const char *path); /* a child of /bench; it may e
 
 void lock_cycle(void); /* locks.c */
 void lock_contended(void);
+void lock_orders(void);
 void lock_holder_killed(void);
 void lock_hold(void);
 void election(void);
 void election_close(void);
 void watch_fanout(void); /* waiting.c */
+void watch_value(void);
 void idle_sessions(void);
-void failover(void);      /* failover.c */
+void failover(void); /* failover.c */
+void failover_idle(void);
 void leader_silent(void); /* silent.c */
 
 #endif

@@ -22,14 +22,19 @@ static bool name_before(struct reply children, const char *name, char found[PATH
     return found[0] != '\0';
 }
 
-/* Puts the path of its node into `mine`: to delete it is to release the lock. The create and
- * the first listing are sent together. */
-static void acquire(struct conn *c, const char *lock, char mine[PATH_BYTES])
+/* The create and the first listing are sent together. */
+static void ask_to_queue(struct conn *c, const char *lock)
 {
-    char path[2 * PATH_BYTES], before[PATH_BYTES];
+    char path[PATH_BYTES];
     (void)snprintf(path, sizeof path, "%s/", lock);
     ask_create(c, path, 0, EPHEMERAL | SEQUENTIAL);
     ask_children(c, lock);
+}
+
+/* Puts the path of its node into `mine`: to delete it is to release the lock. */
+static void await_lock(struct conn *c, const char *lock, char mine[PATH_BYTES])
+{
+    char path[2 * PATH_BYTES], before[PATH_BYTES];
     struct reply created = conn_reply(c, 0);
     reply_text(&created, mine);
     while (name_before(conn_reply(c, 0), mine + strlen(lock) + 1, before)) {
@@ -40,6 +45,12 @@ static void acquire(struct conn *c, const char *lock, char mine[PATH_BYTES])
             conn_await_event(c);
         ask_children(c, lock);
     }
+}
+
+static void acquire(struct conn *c, const char *lock, char mine[PATH_BYTES])
+{
+    ask_to_queue(c, lock);
+    await_lock(c, lock, mine);
 }
 
 static void release(struct conn *c, const char *mine)
@@ -119,6 +130,31 @@ void lock_contended(void)
     report_latencies("", &all);
     samples_release(&all);
     links_close(CONTENDERS);
+}
+
+/* ---- a lock for each order ---- */
+
+/* The lock's own node is created and deleted in the recipe's two round trips. */
+static void lock_order(uint32_t client, const char *path)
+{
+    struct conn *c = &conns[client];
+    char mine[PATH_BYTES];
+    ask_create(c, path, 0, 0);
+    ask_to_queue(c, path);
+    (void)conn_reply(c, 0);
+    await_lock(c, path, mine);
+    ask_delete(c, mine);
+    ask_delete(c, path);
+    (void)conn_reply(c, 0);
+    (void)conn_reply(c, 0);
+}
+
+void lock_orders(void)
+{
+    links_open(ORDER_CLIENTS);
+    node_make(conns, ORDERS_PATH);
+    orders_measure(lock_order);
+    links_close(ORDER_CLIENTS);
 }
 
 /* ---- elections ---- */

@@ -11,13 +11,16 @@ const char service_name[] = "zookeeper";
 const struct own_workload own_workloads[] = {
     {"lock-cycle", lock_cycle},
     {"lock-contended", lock_contended},
+    {"lock-orders", lock_orders},
     {"holder-killed", lock_holder_killed},
     {HOLDER_WORKLOAD, lock_hold},
     {"election", election},
     {"election-close", election_close},
     {"failover", failover},
+    {"failover-idle", failover_idle},
     {"leader-silent", leader_silent},
     {"watch-fanout", watch_fanout},
+    {"watch-value", watch_value},
     {"sessions-2000conns", idle_sessions},
     {NULL, NULL},
 };

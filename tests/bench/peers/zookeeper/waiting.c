@@ -1,5 +1,6 @@
 /* waiting.c - watches of one node, and those who do nothing. */
 #define _GNU_SOURCE
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -26,8 +27,29 @@ struct moments {
     uint64_t began_ns, answered_ns, told_ns;
 };
 
+/* An event has no value. A watcher that needs it reads it, and so sets its watch again. */
+static bool is_told(uint32_t link, bool with_value)
+{
+    struct conn *c = &conns[link];
+    struct reply r;
+    if (wire_reply(c, &r)) {
+        if (r.error != 0 || reply_number(&r) != VALUE_BYTES ||
+            memcmp(r.at, value, VALUE_BYTES) != 0)
+            die("a watcher did not read the new value");
+        return true;
+    }
+    if (c->events == 0)
+        return false;
+    c->events = 0;
+    if (with_value) {
+        ask_get(c, watched, true);
+        link_flush(link);
+    }
+    return !with_value;
+}
+
 /* The connection after the watchers writes. */
-static struct moments write_watched(int poller, uint32_t clients)
+static struct moments write_watched(int poller, uint32_t clients, bool with_value)
 {
     struct epoll_event ready[READY_MAX];
     struct moments m = {.began_ns = clock_ns()};
@@ -36,14 +58,14 @@ static struct moments write_watched(int poller, uint32_t clients)
     for (uint32_t told = 0; m.answered_ns == 0 || m.told_ns == 0;) {
         int count = epoll_wait(poller, ready, READY_MAX, STEP_MS);
         for (int i = 0; i < count; i++) {
-            struct conn *c = &conns[ready[i].data.u32];
+            uint32_t link = ready[i].data.u32;
             struct reply r;
-            if (!wire_receive(c))
+            if (!wire_receive(&conns[link]))
                 die("a connection was lost");
-            while (wire_reply(c, &r))
+            if (link < clients)
+                told += is_told(link, with_value);
+            else if (wire_reply(&conns[link], &r))
                 m.answered_ns = clock_ns();
-            told += c->events;
-            c->events = 0;
             if (told == clients && m.told_ns == 0)
                 m.told_ns = clock_ns();
         }
@@ -55,7 +77,7 @@ static struct moments write_watched(int poller, uint32_t clients)
     return m;
 }
 
-static void fan_out(uint32_t clients)
+static void fan_out(uint32_t clients, bool with_value)
 {
     struct samples issued = {.us = NULL}, acknowledged = {.us = NULL};
     uint32_t writes = count_or(FANOUT_WRITES_COUNT);
@@ -69,9 +91,11 @@ static void fan_out(uint32_t clients)
     }
     meter_start();
     for (uint32_t i = 0; i < writes; i++) {
-        arm(clients);
+        if (i == 0 || !with_value)
+            arm(clients);
+        value[0] ^= 1;
         sleep_ms(FANOUT_PAUSE_MS);
-        struct moments m = write_watched(poller, clients);
+        struct moments m = write_watched(poller, clients, with_value);
         samples_add(&issued, m.told_ns - m.began_ns);
         samples_add(&acknowledged, m.told_ns > m.answered_ns ? m.told_ns - m.answered_ns : 0);
     }
@@ -88,7 +112,12 @@ static void fan_out(uint32_t clients)
 
 void watch_fanout(void)
 {
-    fan_out(100);
+    fan_out(100, false);
+}
+
+void watch_value(void)
+{
+    fan_out(WATCHES, true);
 }
 
 /* ---- nothing is done ---- */
