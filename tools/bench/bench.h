@@ -104,6 +104,7 @@ void watches_idle(void); /* waiting.c */
 void lock_line(void);
 void nodes_100k(void); /* nodes.c */
 void nodes_1m(void);
+void nodes_scattered(void);
 void write_keys(void);
 
 #endif

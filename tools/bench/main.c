@@ -54,6 +54,7 @@ static const struct workload {
     {"lock-line", lock_line, true, "cost of 1,000 requests waiting for a lock"},
     {"rss-100k", nodes_100k, true, "memory for 100,000 new nodes"},
     {"rss-1m", nodes_1m, true, "memory for 1,000,000 new nodes"},
+    {"rss-scattered", nodes_scattered, true, "100,000 new nodes with names in no order"},
     {"rss", servers_report_rss, true, "current memory of the servers"},
     {"warmup", only_warm_up, false, "load before other workloads; prints nothing"},
 };

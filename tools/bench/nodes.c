@@ -20,6 +20,12 @@ static void path_in_folder(uint32_t number, char path[32])
     (void)snprintf(path, 32, "/bench/nodes/%u/%u", number / FOLDER_NODES, number % FOLDER_NODES);
 }
 
+/* An odd factor gives each number its own name. */
+static void path_scattered(uint32_t number, char path[32])
+{
+    (void)snprintf(path, 32, "/bench/scattered/%08x", number * 2654435761U);
+}
+
 static void make_next(struct conn *c);
 
 static void on_made(void *context, const coord_result *result)
@@ -78,6 +84,11 @@ void nodes_100k(void)
 void nodes_1m(void)
 {
     make(count_or(NODES_1M), path_in_folder);
+}
+
+void nodes_scattered(void)
+{
+    make(count_or(NODES_100K), path_scattered);
 }
 
 void write_keys(void)

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import shlex
 import shutil
 import signal
@@ -176,6 +177,15 @@ class Coord(Service):
             if member["role"] == "leader":
                 return member["id"]
         raise RuntimeError("the cell has no leader")
+
+    def save(self) -> int:
+        """Has the leader write a checkpoint. Returns the CPU time of all its checkpoints, in microseconds."""
+        run([*self._client(self._binary("coordctl")), "backup", f"{self.folder}/backup"], LOAD_S)
+        os.unlink(f"{self.folder}/backup")
+        time.sleep(REST_S)  # it moves the WAL afterwards
+        threads = pathlib.Path(f"/proc/{self.children[self._leader() - 1].pid}/task").iterdir()
+        saver, = (thread for thread in threads if (thread / "comm").read_text() == "coordd-save\n")
+        return int((saver / "schedstat").read_text().split()[0]) // 1000
 
     def tool(self) -> list[str]:
         """coordctl is told only of the followers."""
