@@ -213,6 +213,7 @@ static int open_checkpoint(struct loading *l)
                                                    &l->to->checkpoint, &made, why, sizeof why);
         if (result == STORE_OK) {
             checkpoint_use_reserve(l->to->checkpoint, store_reserve(l->to->store));
+            checkpoint_fit_memory(l->to->checkpoint, state_limit_of(l->config));
             break;
         }
         if (result == STORE_FULL && reserve_give(store_reserve(l->to->store), RESERVE_OTHERS)) {

@@ -16,7 +16,12 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
-enum { ABOUT_BYTES_MAX = 16 * 1024 * 1024 };
+enum {
+    ABOUT_BYTES_MAX = 16 * 1024 * 1024,
+    PENDING_BYTES_MAX = 64 * 1024 * 1024, /* of records that wait; then they are written */
+    PENDING_MEMORY_SHARE = 8,             /* and of the limit of the state */
+    PENDING_ROOM_FACTOR = 8,              /* they wait only if the disk has so many times that */
+};
 
 const struct database_kind state_database = {
     .file = "state.db",
@@ -102,6 +107,8 @@ enum store_result checkpoint_open(const char *directory, const struct store_iden
         options = &defaults;
     c->identity = *identity;
     c->vfs = options->vfs;
+    c->pending_bytes_max = PENDING_BYTES_MAX;
+    checkpoint_fit_memory(c, memory_for_state(""));
     r = directory_path(directory, state_database.file, c->path, why, why_bytes);
     if (r == STORE_OK && !directory_has(c->path)) {
         made = true;
@@ -160,11 +167,11 @@ struct slice checkpoint_about(const struct checkpoint *c)
 
 /* ---- writing ---- */
 
-enum {
-    PENDING_BYTES_MAX = 64 * 1024 * 1024, /* of records that wait; then they are written */
-    PENDING_MEMORY_SHARE = 8,             /* and of the default limit of the state */
-    PENDING_ROOM_FACTOR = 8,              /* they wait only if the disk has so many times that */
-};
+void checkpoint_fit_memory(struct checkpoint *c, uint64_t state_bytes_max)
+{
+    if (state_bytes_max != 0 && state_bytes_max / PENDING_MEMORY_SHARE < c->pending_bytes_max)
+        c->pending_bytes_max = state_bytes_max / PENDING_MEMORY_SHARE;
+}
 
 /* It found no space: the next one has what it may have. */
 static enum store_result lost(struct checkpoint *c, enum store_result r)
@@ -196,9 +203,6 @@ enum store_result checkpoint_begin(struct checkpoint *c, bool whole)
     CHECK(!c->writing);
     checkpoint_borrow(c);
     c->writing = true;
-    c->pending_bytes_max = memory_for_state("") / PENDING_MEMORY_SHARE;
-    if (c->pending_bytes_max > PENDING_BYTES_MAX)
-        c->pending_bytes_max = PENDING_BYTES_MAX;
     rc = database_run(c->database.begin);
     if (rc == SQLITE_OK && whole)
         rc = database_run(c->clear);

@@ -29,6 +29,8 @@ MUST_USE enum store_result checkpoint_open(const char *directory,
 /* What is kept back for a full disk, for a part of it to be used; outlives the checkpoint. */
 struct reserve;
 void checkpoint_use_reserve(struct checkpoint *c, struct reserve *reserve);
+/* Lowers the memory for sorting records to a small share of that limit; 0 is no limit. */
+void checkpoint_fit_memory(struct checkpoint *c, uint64_t state_bytes_max);
 void checkpoint_close(struct checkpoint *c); /* accepts NULL; readers are closed already */
 
 /* Gives damaged files another name (CHECKPOINT_DAMAGED), so that a person can look at them.

@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "coordd/contract/chunk.h"
 #include "libcoord/base/check.h"
 #include "tests/storage/state_fixture.h"
 #include "tests/support/fault_vfs.h"
@@ -316,6 +317,55 @@ static void test_reserve__a_lost_checkpoint_leaves_the_file_as_long_as_it_was(vo
     fixture_remove(&f);
 }
 
+/* Puts records in falling order on a disk where no file can grow. Returns after how many MiB that
+ * showed. The checkpoint before stays whole, and the next one has nothing of the lost one. */
+static uint32_t mib_until_full(uint64_t state_bytes_max, uint64_t free_bytes)
+{
+    enum { RECORDS = 48 };
+    static const uint8_t value[MIB / 2];
+    enum store_result result = STORE_OK;
+    struct fixture f;
+    uint8_t key = RECORDS;
+
+    start(&f);
+    struct reserve *r = reserve_open(f.directory, BYTES);
+    struct checkpoint *c = state_open(&f, NULL);
+    CHECK(c != NULL);
+    checkpoint_use_reserve(c, r);
+    checkpoint_fit_memory(c, state_bytes_max);
+    CU_ASSERT_EQUAL(state_write(c, 1, true), STORE_OK);
+    fs_free = free_bytes;
+    CU_ASSERT_EQUAL(checkpoint_begin(c, false), STORE_OK);
+    plan->no_space = true;
+    while (result == STORE_OK && key > 0) {
+        struct buffer chunk = BUFFER_INIT;
+
+        for (int i = 0; i < 2; i++, key--)
+            chunk_put(&chunk, slice_of(&key, 1), slice_of(value, sizeof value));
+        result = checkpoint_put(c, buffer_slice(&chunk));
+        buffer_release(&chunk);
+    }
+    CU_ASSERT_EQUAL(result == STORE_OK ? state_commit(c, 2) : result, STORE_FULL);
+    plan->no_space = false;
+    CU_ASSERT_EQUAL(state_number(c), 1);
+    CU_ASSERT_EQUAL(state_write(c, 2, false), STORE_OK);
+    CU_ASSERT_EQUAL(state_number(c), 2);
+    checkpoint_close(c);
+    reserve_close(r);
+    fixture_remove(&f);
+    return (uint32_t)(RECORDS - key) / 2;
+}
+
+/* SQLite's cache holds 8 MiB in any case. */
+static void test_reserve__records_wait_to_be_sorted_only_with_space_and_memory(void)
+{
+    const uint64_t little = UINT64_C(16) * MIB, much = UINT64_C(1000) * MIB;
+
+    CU_ASSERT_EQUAL(mib_until_full(0, much), 24);
+    CU_ASSERT_TRUE(mib_until_full(0, little) <= 9);
+    CU_ASSERT_TRUE(mib_until_full(little, much) <= 11);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -328,6 +378,7 @@ int main(int argc, char **argv)
         TEST(test_reserve__a_copy_with_holes_is_filled),
         TEST(test_reserve__a_checkpoint_borrows_when_the_disk_is_full),
         TEST(test_reserve__a_lost_checkpoint_leaves_the_file_as_long_as_it_was),
+        TEST(test_reserve__records_wait_to_be_sorted_only_with_space_and_memory),
     };
     return run_suite("reserve", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
