@@ -74,6 +74,17 @@ class Bench(unittest.TestCase):
                 self.assertEqual((result["ops"], result["lease_ms"]), (1, 2000))
                 self.assertGreater(result["p50_us"], 0)
 
+    def test_orders_leave_no_node(self):
+        result = self.line("lock-orders")
+        self.check_shape(result, (100, 100))
+        self.assertEqual(self.cell.ok("ls", "/bench/orders"), "")
+
+    def test_a_steady_load_accounts_for_each_write_that_was_due(self):
+        self.line("write-keys")
+        result = self.line("write-steady-3000")
+        self.assertEqual(result["ops"] + result["unsent"], 600)
+        self.assertGreaterEqual(result["seconds"], 0.199)
+
     def test_reads_of_what_is_kept(self):
         result = self.line("cached-read")
         self.assertEqual(result["ops"], COUNT)
