@@ -27,7 +27,7 @@ class Series:
     numbers: tuple
     fresh: bool = False     # each on a cell of its own, before any load
     quick_at: tuple = ()    # with --quick, if that is less
-    saved: bool = False     # the line gets the CPU time of the checkpoints that save it all
+    saved: bool = False     # on one server, with the CPU time of the checkpoints that save it all
 
     def arguments(self, count):
         return [word.format(n=count) for word in self.command]
@@ -69,7 +69,7 @@ SERIES = (
     _flow("write"), _flow("read"), _sized("write"), _sized("read"),
     # The target: ten times the nodes cost at most 15 times the CPU time.
     Series("checkpoints-of-nodes", "nodes with random names", (10_000, 100_000, 1_000_000),
-           ("--count", "{n}", "rss-scattered"), (Number("CPU time of the leader's checkpoints", "saving_us", "us"),),
+           ("--count", "{n}", "rss-scattered"), (Number("CPU time of a server's checkpoints", "saving_us", "us"),),
            fresh=True, quick_at=(10_000, 100_000), saved=True),
 )
 # On two cells, in turn: the one holds as many nodes as the other, and a thousand times that.

@@ -110,11 +110,11 @@ class Service:
 
 
 class Coord(Service):
-    def __init__(self, name, options, folder, generator=""):
+    def __init__(self, name, options, folder, generator="", members=MEMBERS):
         super().__init__(name, options, folder)
         self.generator = generator or self._binary("coord-bench")
         first = options.port + MEMBERS * CELLS.index(name)
-        self.ports = range(first, first + MEMBERS)
+        self.ports = range(first, first + members)
         self.endpoints = ",".join(f"{TCP_HOST}:{port}" for port in self.ports)
         self.user = ""  # the folder of the client's certificate
         self.again = os.path.join(folder, "start-member")
@@ -131,12 +131,12 @@ class Coord(Service):
         members = ",".join(f"{i + 1}={TCP_HOST}:{port}" for i, port in enumerate(self.ports))
         kind = ["--byzantine"] if self.name == BYZANTINE else []
         os.makedirs(self.folder)
-        for i in range(1, MEMBERS + 1):
+        for i in range(1, len(self.ports) + 1):
             run([self._binary("coordd"), "init", "--dir", f"{self.folder}/{i}", "--id", str(i),
                  "--cell", CELL, "--members", members, *kind], READY_S)
         if self.name in (OURS_TLS, BYZANTINE):
             self.user = tls.for_coord(self._binary("coordctl"), f"{self.folder}/certs",
-                                      [f"{self.folder}/{i + 1}" for i in range(MEMBERS)], *kind)
+                                      [f"{self.folder}/{i + 1}" for i in range(len(self.ports))], *kind)
         program, folder = shlex.quote(self._binary("coordd")), shlex.quote(self.folder)
         with open(self.again, "w", encoding="utf-8") as file:
             file.write(f"cd {folder} || exit 1\n"
@@ -155,7 +155,7 @@ class Coord(Service):
         self._prepare()
         context = tls.client(self.user) if self.user else None
         began = time.monotonic()
-        for number in range(1, MEMBERS + 1):
+        for number in range(1, len(self.ports) + 1):
             self._spawn(number)
         waiting = [] if self.name == BYZANTINE else list(self.ports)  # its warm-up waits for it
         while waiting:
@@ -179,11 +179,11 @@ class Coord(Service):
         raise RuntimeError("the cell has no leader")
 
     def save(self) -> int:
-        """Has the leader write a checkpoint. Returns the CPU time of all its checkpoints, in microseconds."""
+        """Has a single server write a checkpoint. Returns the CPU time of all its checkpoints, in microseconds."""
         run([*self._client(self._binary("coordctl")), "backup", f"{self.folder}/backup"], LOAD_S)
         os.unlink(f"{self.folder}/backup")
         time.sleep(REST_S)  # it moves the WAL afterwards
-        threads = pathlib.Path(f"/proc/{self.children[self._leader() - 1].pid}/task").iterdir()
+        threads = pathlib.Path(f"/proc/{self.children[0].pid}/task").iterdir()
         saver, = (thread for thread in threads if (thread / "comm").read_text() == "coordd-save\n")
         return int((saver / "schedstat").read_text().split()[0]) // 1000
 
