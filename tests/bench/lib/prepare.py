@@ -2,6 +2,7 @@
 
 import glob
 import os
+import shutil
 import sys
 
 from machine import run, say
@@ -86,7 +87,8 @@ def _is_built(name, folder):
 
 
 def peer(name, folder):
-    _install(name)
+    if name != "redis" or not shutil.which("redis-server"):
+        _install(name)
     if not _is_built(name, folder):
         say(f"building what loads {name}")
         run([BUILD, name, folder], BUILD_S)
