@@ -111,8 +111,8 @@ static void ask(const char *address)
 
 static void open_stream(void)
 {
-    static const struct stream_calls calls = {"/test/Stream", false, JOINED_BYTES, on_message,
-                                              on_end};
+    static const struct stream_calls calls = {"/test/Stream", false,      JOINED_BYTES,
+                                              false,          on_message, on_end};
     uint32_t channel;
     stream = conn_call(conn_get(client, peer.address), NULL, &calls, NULL, &channel);
     stream_send(stream, BYTES("a"));

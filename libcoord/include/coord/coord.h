@@ -141,12 +141,15 @@ enum {
     /* coord_client_open returns at once, and the client connects whenever the cell is there.
      * Until then its calls wait, each until its own deadline. */
     COORD_CLIENT_NO_WAIT = 1,
+    /* Saves round trips for a program that may exit after a few calls: the first server that
+     * answers forwards them. After a second, the client moves to the leader. */
+    COORD_CLIENT_SHORT_LIVED = 4,
 };
 
 typedef struct coord_client_options {
     size_t size;
     int64_t connect_timeout_ms; /* for coord_client_open to find a server; default 10000 */
-    uint64_t flags;             /* 0 or COORD_CLIENT_NO_WAIT */
+    uint64_t flags;             /* COORD_CLIENT_NO_WAIT, COORD_CLIENT_SHORT_LIVED */
     /* The folder with ca.pem, cert.pem and key.pem; it is read for each connection. With it, all
      * connections use TLS. NULL reads the environment variable COORD_TLS; "" means no TLS. */
     const char *tls_dir;

@@ -422,6 +422,7 @@ struct stream *stream_open(struct channel *c, const struct stream_calls *calls, 
     struct stream *s = check_calloc(1, sizeof *s);
     s->call.method = calls->method;
     s->call.joined_bytes_max = calls->joined_bytes_max;
+    s->call.is_early = calls->is_early;
     s->call.metadata = metadata;
     s->channel = c;
     s->calls = calls;
@@ -445,6 +446,8 @@ void stream_send(struct stream *s, struct slice bytes)
     pthread_mutex_lock(&c->mutex);
     if (s->why == NULL) {
         h2_send(&c->h2, &s->call, bytes);
+        if (s->call.is_early && is_connected(c))
+            queue_task(c);
         flush_now_or_soon(c);
     }
     pthread_mutex_unlock(&c->mutex);
@@ -478,6 +481,14 @@ static bool is_local(const struct channel *c)
     struct sockaddr own = {.sa_family = AF_UNSPEC};
     socklen_t length = sizeof own;
     return getsockname(c->wire.source.fd, &own, &length) == 0 && own.sa_family == AF_UNIX;
+}
+
+bool stream_is_local(struct stream *s)
+{
+    pthread_mutex_lock(&s->channel->mutex);
+    bool local = !is_connected(s->channel) || is_local(s->channel);
+    pthread_mutex_unlock(&s->channel->mutex);
+    return local;
 }
 
 enum stream_reach stream_reach(struct stream *s)

@@ -42,6 +42,7 @@ struct stream_calls {
     const char *method;
     bool for_any_cell;       /* the call names no cell and no epoch */
     size_t joined_bytes_max; /* as in struct h2_call */
+    bool is_early;           /* likewise */
     void (*message)(void *owner, struct stream *stream, struct slice bytes);
     /* Exactly once, and last. `why` is "" for H2_OK. */
     void (*end)(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
@@ -50,6 +51,8 @@ struct stream_calls {
 struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
                            struct buffer metadata);
 void stream_send(struct stream *s, struct slice bytes);
+/* False only while it has a TCP connection. */
+bool stream_is_local(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);
 /* N if the certificate is of member N of a Byzantine cell; else 0. Only once a message has come. */
 uint32_t stream_member(const struct stream *s);

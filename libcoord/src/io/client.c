@@ -149,7 +149,7 @@ static coord_error check_options(const coord_client_options *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_client_options");
     if (o->connect_timeout_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: connect_timeout_ms is negative");
-    if ((o->flags & ~(uint64_t)COORD_CLIENT_NO_WAIT) != 0)
+    if ((o->flags & ~(uint64_t)(COORD_CLIENT_NO_WAIT | COORD_CLIENT_SHORT_LIVED)) != 0)
         return fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
     return COORD_OK;
 }
@@ -183,6 +183,7 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     }
     struct coord_client *c = client_new(&list, engine);
     c->tls = tls;
+    c->is_short_lived = (o.flags & COORD_CLIENT_SHORT_LIVED) != 0;
     if (cell[0] != '\0')
         client_metadata_set(c, "coord-cell-name", cell);
     if (strcmp(cell, "local") != 0)

@@ -194,3 +194,11 @@ void dial_free(struct dial *d)
     descriptor_close(d->connected);
     free(d);
 }
+
+bool dial_finds_local(const struct endpoint *address)
+{
+    int fd = address->local.length > 0 ? begin_connect(&address->local) : -1;
+    if (fd >= 0)
+        descriptor_close(fd);
+    return fd >= 0;
+}

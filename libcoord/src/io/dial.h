@@ -21,5 +21,7 @@ unsigned dial_cause(const struct dial *d); /* of that failure */
 const char *dial_overdue(const struct dial *d);
 /* Accepts NULL. */
 void dial_free(struct dial *d);
+/* Whether a connection to it would use its UNIX socket. Does not block. */
+bool dial_finds_local(const struct endpoint *address);
 
 #endif

@@ -8,7 +8,9 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/status_poll.h"
+#include "libcoord/src/io/dial.h"
 #include "libcoord/src/io/lookup.h"
+#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
@@ -16,8 +18,9 @@ enum {
     ASK_WAIT_MS_MAX = 4000,
     PAUSE_MS_MIN = 100, /* between two rounds */
     PAUSE_MS_MAX = 1000,
-    PAUSE_PART = 30,  /* within these bounds, this fraction of the time since the start */
-    DISTANT_MS = 250, /* after a slower first answer, the round trip time is measured */
+    PAUSE_PART = 30,      /* within these bounds, this fraction of the time since the start */
+    DISTANT_MS = 250,     /* after a slower first answer, the round trip time is measured */
+    FORWARDING_LEVEL = 6, /* from this feature level on, all members forward */
 };
 
 struct discovery {
@@ -47,9 +50,18 @@ static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
 }
 
-static void learn_members(struct coord_client *c, const Coord__V1__MemberStatus *from,
-                          const char *address)
+/* A leader knows a local user by its UNIX socket, and a forwarded call would lose that identity. */
+static bool begins_forwarded(const struct unary_found *found, const struct conn *asked,
+                             const struct conn *leader)
 {
+    return asked != NULL && asked != leader && asked->client->is_short_lived && !found->is_local &&
+           found->answer->member->level >= FORWARDING_LEVEL && !dial_finds_local(&leader->address);
+}
+
+static void learn_members(struct coord_client *c, const struct unary_found *found)
+{
+    const Coord__V1__MemberStatus *from = found->answer->member;
+    const char *address = found->address;
     client_learn_status(c, from);
     struct conn *asked = conn_get(c, address);
     if (asked != NULL)
@@ -65,7 +77,9 @@ static void learn_members(struct coord_client *c, const Coord__V1__MemberStatus 
     else if (leader != NULL)
         unreached_note_leader(c, leader);
     struct conn *conn = leader != NULL ? conn_get(c, leader) : NULL;
-    if (conn != NULL)
+    if (conn != NULL && begins_forwarded(found, asked, conn))
+        route_begin_through(conn, asked);
+    else if (conn != NULL)
         conn_leads(conn);
 }
 
@@ -74,7 +88,7 @@ static void finish(struct discovery *d)
     struct coord_client *c = d->client;
     if (d->found.answer != NULL) {
         learn_cell(d, d->found.answer->member);
-        learn_members(c, d->found.answer->member, d->found.address);
+        learn_members(c, &d->found);
     }
     pthread_mutex_lock(&c->mutex);
     atomic_store(&c->discovery, d->knows_cell ? DISCOVERY_FOUND : DISCOVERY_FAILED);

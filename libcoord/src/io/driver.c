@@ -210,7 +210,9 @@ static void tick(struct coord_session *s)
 
 static int64_t wake_at(const struct coord_session *s)
 {
-    return s->begins ? s->connect_until_ns : NEVER_NS;
+    if (s->begins)
+        return s->connect_until_ns;
+    return s->conn != s->target ? route_probe_at(s->target) : NEVER_NS;
 }
 
 static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])

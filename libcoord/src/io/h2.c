@@ -177,8 +177,10 @@ static void open_stream(struct h2 *h, struct h2_call *call)
 
 static void open_waiting(struct h2 *h)
 {
-    for (struct list *at; h->ready && (at = list_first(&h->waiting)) != NULL;) {
+    for (struct list *at; (at = list_first(&h->waiting)) != NULL;) {
         struct h2_call *call = container_of(at, struct h2_call, waits);
+        if (!h->ready && (!call->is_early || h->open.count > 0))
+            break;
         if (!nghttp2_session_check_request_allowed(h->session))
             h->draining = true; /* also when the stream ids are used up */
         if (h->draining)

@@ -24,6 +24,9 @@ struct h2_call {
     /* Queued messages are concatenated up to this size until they begin to leave, which merges
      * protobuf messages. 0: a unary call, whose side ends after one message. */
     size_t joined_bytes_max;
+    /* As the first call, it leaves before the server's SETTINGS arrive. It must be repeatable,
+     * because callers assume that nothing has reached a server that has sent no SETTINGS. */
+    bool is_early;
 
     int32_t id;            /* 0 until it has a stream */
     struct list waits;     /* in h2.waiting, until then */

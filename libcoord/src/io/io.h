@@ -359,6 +359,7 @@ struct coord_client {
     int64_t tls_refusal_ns;
     _Atomic uint64_t epoch; /* the highest seen; written under the mutex */
 
+    bool is_short_lived;    /* COORD_CLIENT_SHORT_LIVED */
     bool chose_socket;      /* an endpoint was given as a UNIX socket */
     struct tls_folder *tls; /* owned; NULL: plain connections */
     struct engine *engine;  /* joined until the client is closed */

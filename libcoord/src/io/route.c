@@ -102,16 +102,40 @@ void route_worked(struct conn *member, struct conn *gateway)
     (void)proxy_member_deadline(member); /* the other members are probably out of reach too */
 }
 
+void route_begin_through(struct conn *leader, struct conn *gateway)
+{
+    route_worked(leader, gateway);
+    pthread_mutex_lock(&leader->client->mutex);
+    leader->client->leader = leader;
+    pthread_mutex_unlock(&leader->client->mutex);
+}
+
+int64_t route_probe_at(const struct conn *member)
+{
+    return member->client->is_short_lived && member->probes_count == 0 ? member->probe_ns
+                                                                       : NEVER_NS;
+}
+
 void route_failed(struct conn *member)
 {
     member->forwarded_ns = 0;
 }
 
+struct probe {
+    struct coord_client *client;
+    struct unary_found found;
+};
+
 static void on_probed(void *context)
 {
-    struct unary_found *found = context;
-    coord__v1__answer__free_unpacked(found->answer, NULL);
-    free(found);
+    struct probe *p = context;
+    if (p->found.answer != NULL && p->client->is_short_lived) {
+        pthread_mutex_lock(&p->client->mutex);
+        client_wake_sessions(p->client); /* they leave the gateway */
+        pthread_mutex_unlock(&p->client->mutex);
+    }
+    coord__v1__answer__free_unpacked(p->found.answer, NULL);
+    free(p);
 }
 
 void route_probe(struct conn *member)
@@ -126,7 +150,8 @@ void route_probe(struct conn *member)
                                         .patience_ms = patience_ms,
                                         .only = member->text,
                                         .is_direct = true};
-    struct unary_found *found = check_malloc(sizeof *found);
-    unary_release(unary_first_begin(member->client, unary_status_request(), &search, found,
-                                    on_probed, found));
+    struct probe *p = check_malloc(sizeof *p);
+    p->client = member->client;
+    unary_release(unary_first_begin(member->client, unary_status_request(), &search, &p->found,
+                                    on_probed, p));
 }

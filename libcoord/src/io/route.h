@@ -24,6 +24,10 @@ struct conn *route_after_end(struct conn *member, struct stream *direct, enum ro
 bool route_was_declined(struct stream *s);
 
 void route_worked(struct conn *member, struct conn *gateway);
+/* A short-lived client keeps its first connection, as if the leader's address had failed. */
+void route_begin_through(struct conn *leader, struct conn *gateway);
+/* When a forwarded session has to call route_probe, apart from its own timers. */
+int64_t route_probe_at(const struct conn *member);
 void route_failed(struct conn *member);
 /* Asks the member at its own address, if that is due. An answer shows in its heard_ns. */
 void route_probe(struct conn *member);

@@ -134,6 +134,8 @@ static void leg_send(struct leg *l)
     static const struct stream_calls calls[] = {
         {.method = method, .message = on_message, .end = on_end},
         {.method = method, .for_any_cell = true, .message = on_message, .end = on_end}};
+    static const struct stream_calls early = {
+        .method = method, .is_early = true, .message = on_message, .end = on_end};
     /* Servers before 0.5.0 would answer an Execute themselves. */
     static const struct stream_calls forwarded = {
         .method = "/coord.v1.Coord/ExecuteAt", .message = on_message, .end = on_end};
@@ -141,6 +143,8 @@ static void leg_send(struct leg *l)
     l->sends_count++;
     if (l->gateway != NULL)
         l->stream = conn_call(l->gateway, l->conn, &forwarded, l, &l->channel);
+    else if (l->unary->asks_status && l->unary->client->is_short_lived)
+        l->stream = conn_call(l->conn, NULL, &early, l, &l->channel);
     else
         l->stream = conn_call(l->conn, NULL, &calls[l->unary->for_any_cell], l, &l->channel);
     stream_send(l->stream, buffer_slice(&l->unary->request));
@@ -225,6 +229,7 @@ static void judge(struct leg *l)
     }
     u->found->answer = a;
     u->found->address = l->conn->text;
+    u->found->is_local = u->search.finds_cell && stream_is_local(l->stream);
     for (struct leg *earlier = u->legs; earlier < l; earlier++)
         if (earlier->stream != NULL) /* it is slow, or not there */
             conn_failed(earlier->conn);

@@ -41,6 +41,7 @@ struct unary_search {
 struct unary_found {
     Coord__V1__Answer *answer; /* to be freed; NULL if there was none */
     const char *address;       /* of the server that answered; valid until the client closes */
+    bool is_local;             /* with finds_cell: as from stream_is_local */
     char why[DETAIL_BYTES];    /* if there was none */
     unsigned cause;            /* of all calls that failed */
     uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
