@@ -173,6 +173,7 @@ static coord_error read_after_gap(struct update *u)
     if (!had_gap)
         return COORD_OK;
     struct walk w = {.session = m->session,
+                     .client = m->client,
                      .deadline_ms = m->deadline_ms,
                      .bytes_max = MIRROR_BYTES_MAX,
                      .visit = keep,
@@ -279,6 +280,7 @@ coord_error mirror_update(struct mirror *m, coord_session *session, struct probl
     enum { ROUNDS_MAX = 20 };
     struct update u = {.m = m, .why = why};
     m->session = session;
+    m->client = NULL;
     sem_init(&u.answered, 0, 0);
     coord_error error = open_watches(&u);
     for (int round = 1; error == COORD_OK; round++) {
@@ -299,6 +301,42 @@ coord_error mirror_update(struct mirror *m, coord_session *session, struct probl
         mark_gap(m);
     sem_destroy(&u.answered);
     return error;
+}
+
+/* False also if the history does not reach back to that revision, or the leader has none. */
+static bool is_unchanged_since(const struct mirror *m, uint64_t revision)
+{
+    const coord_history_page after = {.last_revision = revision, .last_index = UINT32_MAX};
+    coord_history_page *page;
+    if (coord_history(m->session, m->sources[0].path, true, &after, m->deadline_ms, &page) !=
+        COORD_OK)
+        return false;
+    bool is_unchanged = page->floor <= revision && page->count == 0 && !page->more;
+    coord_history_page_free(page);
+    return is_unchanged;
+}
+
+coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_session *reader,
+                             bool *ret_exact, struct problem *why)
+{
+    struct update u = {.m = m, .why = why};
+    m->session = reader;
+    m->client = client;
+    sem_init(&u.answered, 0, 0);
+    coord_error error = read_revision(&u, m->sources[0].path);
+    sem_destroy(&u.answered);
+    if (error == COORD_OK)
+        error = read_after_gap(&u);
+    mark_gap(m);
+    *ret_exact = error == COORD_OK && is_unchanged_since(m, u.revision);
+    if (!*ret_exact) {
+        tree_release(&m->nodes);
+        m->nodes = (struct tree){0};
+        return error;
+    }
+    m->revision = u.revision;
+    count_hidden(&u);
+    return check_size(&u, tree_bytes(&m->nodes));
 }
 
 void mirror_init(struct mirror *m, const struct source *sources, size_t count, int64_t deadline_ms,

@@ -34,6 +34,7 @@ struct mirror {
     int64_t deadline_ms;
     void (*wake)(void);
     coord_session *session; /* borrowed until mirror_detach */
+    coord_client *client;   /* as in struct walk */
     coord_watch **watches;  /* owned */
     size_t watches_count;
 
@@ -51,5 +52,9 @@ void mirror_detach(struct mirror *m);
 /* Brings `nodes` to the cell's current revision. Fails if one of them is gone although it was not
  * deleted. After a failure, `nodes` must not be rendered. */
 coord_error mirror_update(struct mirror *m, coord_session *session, struct problem *why);
+/* Fills a new mirror of one subtree without a watch, so `reader` needs no session. If the subtree
+ * may have changed meanwhile, *ret_exact is false and the mirror stays empty. */
+coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_session *reader,
+                             bool *ret_exact, struct problem *why);
 
 #endif

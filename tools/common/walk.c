@@ -17,6 +17,8 @@ enum task_kind { TASK_NODE, TASK_CHILDREN, TASK_PAGE, TASK_RECOUNT, TASK_LISTS, 
  * go. After that, the difference is put down to those changes. */
 enum { RECOUNTS_MAX = 8 };
 
+enum { SESSIONLESS_REQUESTS_MAX = 1000 };
+
 struct tally {
     coord_stat before; /* of the parent */
     size_t listed;
@@ -233,11 +235,23 @@ static void start(const struct walk *w, struct task *t)
         on_answer(t, &(coord_result){.error = error, .detail = coord_error_detail()});
 }
 
+/* If the cell refuses a session, the walk goes on without one. */
+static void move_to_session(struct walk *w)
+{
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    coord_session *session;
+    options.deadline_ms = w->deadline_ms;
+    if (w->client != NULL && coord_session_open(w->client, &options, &session) == COORD_OK)
+        w->session = session;
+}
+
 coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                      struct problem *why)
 {
     struct walker k = {
         .w = w, .sources = sources, .why = why, .tail = &k.queue, .window = WALK_REQUESTS_MAX};
+    coord_session *given = w->session;
+    size_t started = 0;
     k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
     for (size_t i = 0; i < count; i++) {
         k.has_lists[i] = false;
@@ -257,6 +271,8 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
             t->answers_at_start = k.answers;
             k.in_flight++;
             pthread_mutex_unlock(&k.mutex);
+            if (started++ == SESSIONLESS_REQUESTS_MAX)
+                move_to_session(w);
             start(w, t);
             if (w->progress.update != NULL)
                 w->progress.update(w->progress.context, done, sources[0].subtree ? 0 : count);
@@ -267,6 +283,9 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
     pthread_cond_destroy(&k.has_room);
     pthread_mutex_destroy(&k.mutex);
     free(k.has_lists);
+    if (w->session != given)
+        (void)coord_session_close(w->session, w->deadline_ms);
+    w->session = given;
     return k.error;
 }
 

@@ -27,6 +27,9 @@ struct walk_progress {
 
 struct walk {
     coord_session *session;
+    /* Set if `session` is of coord_sessionless_open. A long walk then opens a session, in which
+     * requests are several times cheaper. */
+    coord_client *client;
     int64_t deadline_ms; /* of each request */
     bool skips_values;
     size_t bytes_max; /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */

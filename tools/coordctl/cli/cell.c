@@ -82,15 +82,20 @@ const char *cell_spell(struct cell *cell, const char *path)
     return cell->spelled;
 }
 
+void cell_end_session_within(struct cell *cell, int64_t patience_ms)
+{
+    if (cell->session != NULL)
+        (void)coord_session_close(cell->session,
+                                  atomic_load(&cell->session_lost) ? 0 : patience_ms);
+    cell->session = NULL;
+    cell->is_sessionless = false;
+    atomic_store(&cell->session_lost, false);
+}
+
 void cell_end_session(struct cell *cell)
 {
-    if (cell->session != NULL) {
-        bool lost = atomic_load(&cell->session_lost);
-        int64_t patience_ms = cell->deadline_ms < CLOSE_MS_MAX ? cell->deadline_ms : CLOSE_MS_MAX;
-        (void)coord_session_close(cell->session, lost ? 0 : patience_ms);
-    }
-    cell->session = NULL;
-    atomic_store(&cell->session_lost, false);
+    cell_end_session_within(cell,
+                            cell->deadline_ms < CLOSE_MS_MAX ? cell->deadline_ms : CLOSE_MS_MAX);
 }
 
 void cell_release(struct cell *cell)
@@ -216,6 +221,7 @@ static coord_error open_client(struct cell *cell, int64_t connect_ms)
     coord_client_options options = COORD_CLIENT_OPTIONS_INIT;
     options.connect_timeout_ms = connect_ms;
     options.cell = cell->name;
+    options.flags = cell->is_short_lived ? COORD_CLIENT_SHORT_LIVED : 0;
     coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
     if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
         (detail_cause() & CAUSE_NO_ANSWER) != 0) { /* it may be far away */
@@ -269,6 +275,8 @@ static void lock_taken(void *context, coord_session *session, const coord_loss *
 
 static coord_error open_session(struct cell *cell, bool holding)
 {
+    if (cell->is_sessionless)
+        cell_end_session(cell);
     coord_error error = open_client(cell, cell->deadline_ms);
     if (error != COORD_OK || cell->session != NULL)
         return error;
@@ -335,10 +343,10 @@ enum need { NEED_SESSION, NEED_HOLDING_SESSION, NEED_SESSION_OR_NONE, NEED_READE
 static coord_error open_reader(struct cell *cell)
 {
     coord_error error = open_client(cell, cell->deadline_ms);
-    if (error == COORD_OK && cell->session == NULL &&
-        coord_sessionless_open(cell->client, &cell->session) != COORD_OK)
-        return open_session(cell, false);
-    return error;
+    if (error != COORD_OK || cell->session != NULL)
+        return error;
+    cell->is_sessionless = coord_sessionless_open(cell->client, &cell->session) == COORD_OK;
+    return cell->is_sessionless ? COORD_OK : open_session(cell, false);
 }
 
 /* To find the cell and a leader may take until the deadline. Who is told to end meanwhile
@@ -347,6 +355,7 @@ static int need_session(struct cell *cell, enum need need, int told_to_end)
 {
     if (cell->in_shell)
         return EXIT_DONE;
+    cell->is_short_lived = told_to_end != EXIT_DONE; /* else it runs until it is told to end */
     signals_end_with(told_to_end);
     struct patience patience;
     bool begun = patience_begins(&patience, cell);
@@ -374,7 +383,7 @@ int cell_need_second(struct cell *cell, const char *path, struct cell *other, st
                            .ttl_ms = cell->ttl_ms};
     *ret = cell;
     cell_choose(other, path);
-    int code = cell_need_session(cell);
+    int code = cell_need_reader(cell);
     if (code != EXIT_DONE || strcmp(other->name, cell->name) == 0)
         return code;
     code = cell_need_client(other);
@@ -382,7 +391,7 @@ int cell_need_second(struct cell *cell, const char *path, struct cell *other, st
         strcmp(coord_client_cell(other->client), coord_client_cell(cell->client)) == 0)
         return code;
     *ret = other;
-    return cell_need_session(other);
+    return cell_need_reader(other);
 }
 
 int cell_need_reader(struct cell *cell)

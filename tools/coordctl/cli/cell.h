@@ -18,6 +18,8 @@ struct cell {
     coord_client *client;   /* owned; NULL until needed */
     coord_session *session; /* owned; NULL until needed */
     bool in_shell;          /* the session outlives the command */
+    bool is_short_lived;    /* the client is opened with COORD_CLIENT_SHORT_LIVED */
+    bool is_sessionless;    /* `session` is of coord_sessionless_open */
     bool witnessed;         /* the session is to have a witness, if the system allows it */
     enum { PLAIN_UNKNOWN, PLAIN_HERE, PLAIN_ELSEWHERE } plain; /* see cell_is_default */
     char *spelled; /* owned; the last result of cell_spell */
@@ -34,8 +36,8 @@ bool cell_is_default(struct cell *cell);
 /* Spells a path that the cell has sent so that the next command finds the same node: with /ls/NAME
  * unless this is the default cell. The result is valid until the next call. */
 const char *cell_spell(struct cell *cell, const char *path);
-/* Opens a session in `cell`, and sets *ret to the cell of `path`: `cell` itself, or `other`, with a
- * session as well. The caller releases `other` in any case. */
+/* Opens a reader in `cell`, and sets *ret to the cell of `path`: `cell` itself, or `other`, with a
+ * reader as well. The caller releases `other` in any case. */
 int cell_need_second(struct cell *cell, const char *path, struct cell *other, struct cell **ret);
 /* Ends the session at the servers too, so that nothing of it lingers. */
 void cell_release(struct cell *cell);
@@ -47,7 +49,7 @@ int cell_need_client_within(struct cell *cell, int64_t connect_ms);
 /* Connects, and asks every server for its status. */
 int cell_ask_all(struct cell *cell, coord_status **ret);
 /* For a command that only reads: cell->session is then no session in the cell, which would cost two
- * log entries. */
+ * log entries. A later cell_need_session replaces it. */
 int cell_need_reader(struct cell *cell);
 int cell_need_session(struct cell *cell);
 /* The same, or a handle of coord_sessionless_open if the principal may have no more sessions. */
@@ -60,6 +62,8 @@ int cell_need_holding_session(struct cell *cell, bool witnessed);
 coord_error cell_try_session(struct cell *cell);
 /* Closes the session, so that a new one can be opened. */
 void cell_end_session(struct cell *cell);
+/* The same, but it waits so long for the cell to confirm the end. */
+void cell_end_session_within(struct cell *cell, int64_t patience_ms);
 /* Of such a session that was killed: it need not live until its lease ends. */
 void cell_end_killed(struct cell *cell);
 

@@ -132,7 +132,7 @@ static void print_table(struct cell *cell, const struct arguments *a,
 static int fetch(struct cell *cell, const struct arguments *a, coord_quota_listing **ret)
 {
     *ret = NULL;
-    int code = cell_need_session_or_none(cell);
+    int code = cell_need_reader(cell);
     if (code != EXIT_DONE)
         return code;
     coord_error error =

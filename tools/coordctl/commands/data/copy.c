@@ -264,6 +264,10 @@ static int run(struct cell *cell, const struct arguments *a, bool moves)
                      .to = paths_inside(a->operands[1])};
     struct cell other;
     int code = cell_need_second(cell, a->operands[1], &other, &c.target);
+    if (code == EXIT_DONE)
+        code = cell_need_session(cell);
+    if (code == EXIT_DONE)
+        code = cell_need_session(c.target);
     if (code == EXIT_DONE && moves && c.target != cell) {
         text_message("mv is one transaction, which cannot span two cells; use cp and rm");
         code = EXIT_USAGE;

@@ -17,7 +17,7 @@ static int missing(const struct cell *cell, const char *path)
 int fetch_stat(struct cell *cell, const char *path, coord_stat *ret)
 {
     *ret = (coord_stat){0};
-    int code = cell_need_session(cell);
+    int code = cell_need_reader(cell);
     if (code != EXIT_DONE)
         return code;
     coord_error error = coord_stat_get(cell->session, path, cell->deadline_ms, ret);
@@ -43,11 +43,12 @@ int fetch_walk(struct cell *cell, struct walk w, const struct source *sources, s
 {
     struct problem why;
     struct progress progress;
-    int code = cell_need_session(cell);
+    int code = cell_need_reader(cell);
     if (code != EXIT_DONE)
         return code;
     progress_begin(&progress, "read", PROGRESS_RECORDS);
     w.session = cell->session;
+    w.client = cell->is_sessionless ? cell->client : NULL;
     w.deadline_ms = cell->deadline_ms;
     w.progress = output_progress(&progress);
     coord_error error = walk_run(&w, sources, count, &why);
@@ -109,8 +110,15 @@ int fetch_snapshot(struct cell *cell, const char *path, struct nodes *n, struct 
     progress_begin(&progress, "read", PROGRESS_RECORDS);
     mirror_init(&mirror, &source, 1, cell->deadline_ms, signals_wake);
     mirror.progress = output_progress(&progress);
-    coord_error error = mirror_update(&mirror, cell->session, &why);
-    code = finish(&progress, error, &why);
+    bool is_exact = false;
+    if (cell->is_sessionless)
+        code =
+            finish(&progress,
+                   mirror_read_once(&mirror, cell->client, cell->session, &is_exact, &why), &why);
+    if (code == EXIT_DONE && !is_exact)
+        code = cell_need_session(cell);
+    if (code == EXIT_DONE && !is_exact)
+        code = finish(&progress, mirror_update(&mirror, cell->session, &why), &why);
     if (code == EXIT_DONE) {
         flatten(tree_find(&mirror.nodes, top), top, n, unreadable);
         *ret_revision = mirror.revision;

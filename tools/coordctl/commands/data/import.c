@@ -257,6 +257,8 @@ static int data_import(struct cell *cell, const struct arguments *a)
 {
     struct import m = {.cell = cell, .a = a};
     int code = load(&m);
+    if (code == EXIT_DONE && !option_is_set(a, &option_dry_run))
+        code = cell_need_session(cell);
     if (code == EXIT_DONE && a->operands_count > 1)
         code = relocate(&m, a->operands[1]);
     if (code == EXIT_DONE)
