@@ -5,7 +5,7 @@ coord_test(test_shell LIBS coordctl_parts)
 coord_test(test_progress LIBS coord_progress)
 coord_test(test_silent_cell LIBS coordctl_parts)
 target_link_options(coordctl-test_silent_cell PRIVATE -Wl,--wrap=cell_need_holding_session
-    -Wl,--wrap=cell_refused -Wl,--wrap=coord_stat_get)
+    -Wl,--wrap=cell_refused_with -Wl,--wrap=coord_stat_get_async)
 coord_test(test_step_down LIBS coordctl_parts)
 target_link_options(coordctl-test_step_down PRIVATE -Wl,--wrap=signals_now_ms
     -Wl,--wrap=cell_need_client -Wl,--wrap=coord_step_down -Wl,--wrap=coord_status_get

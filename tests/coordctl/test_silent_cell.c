@@ -8,9 +8,11 @@
 enum { DEADLINE_MS = 2000 };
 
 int __wrap_cell_need_holding_session(struct cell *cell, bool witnessed);
-int __wrap_cell_refused(const struct cell *cell, const char *subject, coord_error error);
-coord_error __wrap_coord_stat_get(coord_session *session, const char *path, int64_t deadline_ms,
-                                  coord_stat *ret);
+int __wrap_cell_refused_with(const struct cell *cell, const char *subject, coord_error error,
+                             const char *detail);
+coord_error __wrap_coord_stat_get_async(coord_session *session, const char *path,
+                                        int64_t deadline_ms, coord_done_callback *done,
+                                        void *context);
 
 int __wrap_cell_need_holding_session(struct cell *cell, bool witnessed)
 {
@@ -18,16 +20,18 @@ int __wrap_cell_need_holding_session(struct cell *cell, bool witnessed)
     return EXIT_DONE;
 }
 
-int __wrap_cell_refused(const struct cell *cell, const char *subject, coord_error error)
+int __wrap_cell_refused_with(const struct cell *cell, const char *subject, coord_error error,
+                             const char *detail)
 {
-    (void)cell, (void)subject;
+    (void)cell, (void)subject, (void)detail;
     return cell_exit_code(error);
 }
 
-coord_error __wrap_coord_stat_get(coord_session *session, const char *path, int64_t deadline_ms,
-                                  coord_stat *ret)
+coord_error __wrap_coord_stat_get_async(coord_session *session, const char *path,
+                                        int64_t deadline_ms, coord_done_callback *done,
+                                        void *context)
 {
-    (void)session, (void)path, (void)ret;
+    (void)session, (void)path, (void)done, (void)context;
     CU_ASSERT_EQUAL(deadline_ms, DEADLINE_MS);
     return COORD_ERR_TIMEOUT;
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +28,44 @@ enum {
     REFUSAL_LOOK_MS_MAX = 500, /* then a refusal does not name the holder */
 };
 
+/* See holding.checks_cell. */
+struct lookup {
+    sem_t answered;
+    _Atomic coord_error failure;
+    char detail[256];
+};
+
+static void on_lookup(void *context, const coord_result *result)
+{
+    struct lookup *l = context;
+    coord_error error = result->error;
+    if (error != COORD_OK && error != COORD_ERR_NO_NODE && error != COORD_ERR_CANCELLED) {
+        snprintf(l->detail, sizeof(l->detail), "%s", result->detail);
+        l->failure = error;
+        signals_wake();
+    }
+    sem_post(&l->answered);
+}
+
+static void lookup_begin(struct lookup *l, const struct cell *cell, const struct arguments *a)
+{
+    sem_init(&l->answered, 0, 0);
+    coord_error error =
+        coord_stat_get_async(cell->session, a->operands[0], a->deadline_ms, on_lookup, l);
+    if (error != COORD_OK)
+        on_lookup(l, &(coord_result){.error = error, .detail = coord_error_detail()});
+}
+
+static coord_error lookup_finish(struct lookup *l)
+{
+    while (sem_wait(&l->answered) != 0)
+        continue;
+    sem_destroy(&l->answered);
+    return l->failure;
+}
+
 struct waiting {
+    struct lookup lookup;
     const struct holding *holding;
     int64_t timeout_ms;
     coord_error error;
@@ -93,7 +131,7 @@ static coord_error acquire(struct cell *cell, struct waiting *w)
     while (!atomic_load(&w->done)) {
         int64_t wait_ms = silent ? SILENT_MS : -1;
         int taken = signals_wait(wait_ms);
-        w->told = signals_is_end(taken) || w->told;
+        w->told = signals_is_end(taken) || w->told || w->lookup.failure != COORD_OK;
         if (silent && taken == 0 && !w->told && !atomic_load(&w->done)) {
             char *path = obstacle_of(w->holding, LOOK_MS_MAX);
             hold_say_who_holds(cell, path);
@@ -300,6 +338,11 @@ static int keep_until_told(const struct cell *cell, struct belief *b, struct rep
 /* Whatever this comes to, the session's end releases it too. */
 static void let_go(struct cell *cell, const struct holding *h, const struct belief *b, int code)
 {
+    if (code != EXIT_LOST && h->begin_release != NULL && !cell->in_shell) {
+        h->begin_release(h->self); /* one round trip for both */
+        cell_end_session_within(cell, cell->deadline_ms);
+        return;
+    }
     bool late = code == EXIT_LOST && !b->taken;
     (void)h->release(h->self, late || b->killed ? 0 : cell->deadline_ms);
     if (b->killed)
@@ -331,7 +374,11 @@ int hold_acquire(struct cell *cell, const struct arguments *a, const struct hold
                         .timeout_ms =
                             option_is_set(a, &option_try) ? 0 : option_ms(a, &option_wait)};
     atomic_init(&w.done, false);
-    w.error = acquire(cell, &w);
+    if (holding->checks_cell)
+        lookup_begin(&w.lookup, cell, a);
+    w.error = w.lookup.failure == COORD_OK ? acquire(cell, &w) : COORD_ERR_CANCELLED;
+    if (holding->checks_cell && lookup_finish(&w.lookup) != COORD_OK && w.error != COORD_OK)
+        return cell_refused_with(cell, holding->path, w.lookup.failure, w.lookup.detail);
     if (holding->obstacle != NULL &&
         (w.error == COORD_ERR_TIMEOUT || w.error == COORD_ERR_LOCK_HELD)) {
         char *path = obstacle_of(holding, REFUSAL_LOOK_MS_MAX);

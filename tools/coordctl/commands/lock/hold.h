@@ -22,6 +22,9 @@ struct holding {
     coord_error (*release)(void *self, int64_t deadline_ms);
     /* The path of the lock that it waits for, to be freed. NULL: that is always `path`. */
     char *(*obstacle)(void *self, int64_t deadline_ms);
+    /* Sends the release and does not wait for it; may be NULL. */
+    void (*begin_release)(void *self);
+    bool checks_cell; /* as hold_check_cell, but in the round trip of the acquire */
 };
 
 /* The whole life of it; the session is open, by cell_need_holding_session. Returns the

@@ -117,6 +117,11 @@ static coord_error lock_release(void *self, int64_t deadline_ms)
     return coord_unlock(((struct lock_self *)self)->lock, deadline_ms);
 }
 
+static void lock_begin_release(void *self)
+{
+    (void)coord_unlock_async(((struct lock_self *)self)->lock, COORD_FOREVER, NULL, NULL);
+}
+
 /* The first path has chosen the cell. Returns a path of another one, or NULL. */
 static const char *path_elsewhere(struct cell *cell, const struct arguments *a)
 {
@@ -144,11 +149,12 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
             "lock: %s and %s are in different cells; run one 'coordctl lock' under the other", path,
             other);
     struct lock_self self = {.session = cell->session, .arguments = a, .options = hold_options(a)};
-    struct holding holding = {&self, path, lock_acquire, lock_held, lock_release, NULL};
+    struct holding holding = {&self,     path,         lock_acquire,
+                              lock_held, lock_release, .begin_release = lock_begin_release};
     if (a->operands_count > 1 || option_number(a, &option_limit) != 0)
         holding.obstacle = a->operands_count > 1 ? several_obstacle : semaphore_obstacle;
-    else if ((code = hold_check_cell(cell, a)) != EXIT_DONE)
-        return code;
+    else
+        holding.checks_cell = true;
     char *paths = list_of_paths(a);
     holding.path = paths;
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
@@ -193,7 +199,8 @@ static int lock_elect(struct cell *cell, const struct arguments *a)
                               .path = path,
                               .value = option_text(a, &option_value),
                               .options = hold_options(a)};
-    const struct holding holding = {&self, path, elect_acquire, elect_held, elect_release, NULL};
+    const struct holding holding = {&self, path, elect_acquire, elect_held,
+                                    .release = elect_release};
     return hold_run(cell, a, &holding);
 }
 
