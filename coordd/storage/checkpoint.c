@@ -230,12 +230,11 @@ static int put_record(struct checkpoint *c, const struct chunk_record *record)
 /* The reserve is consulted after each CHUNK_BYTES, as the disk may fill meanwhile. */
 static enum store_result write_pending(struct checkpoint *c)
 {
-    size_t count, bytes = 0;
-    const uint32_t *order = record_sorter_sort(&c->pending, &count);
+    size_t count = record_sorter_sort(&c->pending), bytes = 0;
     int rc = SQLITE_OK;
 
     for (size_t i = 0; rc == SQLITE_OK && i < count; i++) {
-        struct chunk_record record = record_sorter_at(&c->pending, order[i]);
+        struct chunk_record record = record_sorter_at(&c->pending, i);
 
         if (bytes == 0)
             checkpoint_borrow(c);

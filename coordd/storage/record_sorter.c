@@ -6,21 +6,52 @@
 
 #include "libcoord/base/check.h"
 
-struct chunk_record record_sorter_at(const struct record_sorter *s, uint32_t offset)
+enum { PREFETCH_BYTES = 256, CACHE_LINE_BYTES = 64 };
+
+/* The first two are offsets, in `chunks` and in `keys`. */
+struct entry {
+    uint32_t record, key, key_bytes;
+};
+
+static struct entry *entries_of(const struct record_sorter *s)
 {
+    return (void *)s->entries.data;
+}
+
+static size_t count_of(const struct record_sorter *s)
+{
+    return s->entries.length / sizeof(struct entry);
+}
+
+struct chunk_record record_sorter_at(const struct record_sorter *s, size_t index)
+{
+    CHECK(index < count_of(s));
+    uint32_t offset = entries_of(s)[index].record;
     struct reader reader = reader_of(slice_of(s->chunks.data + offset, s->chunks.length - offset));
     struct chunk_record record;
 
     CHECK(chunk_next(&reader, &record));
+    if (index + 1 < count_of(s)) { /* the next one lies anywhere, and so outside the CPU's cache */
+        size_t next = entries_of(s)[index + 1].record;
+
+        for (size_t at = next; at < next + PREFETCH_BYTES && at < s->chunks.length;
+             at += CACHE_LINE_BYTES)
+            __builtin_prefetch(s->chunks.data + at);
+    }
     return record;
+}
+
+static struct slice key_of(const struct record_sorter *s, const struct entry *e)
+{
+    return slice_of(e->key_bytes == 0 ? NULL : s->keys.data + e->key, e->key_bytes);
 }
 
 static int compare(const void *first, const void *second, void *sorter)
 {
-    uint32_t a = *(const uint32_t *)first, b = *(const uint32_t *)second;
-    int order = slice_compare(record_sorter_at(sorter, a).key, record_sorter_at(sorter, b).key);
+    const struct entry *a = first, *b = second;
+    int order = slice_compare(key_of(sorter, a), key_of(sorter, b));
 
-    return order != 0 ? order : (a > b) - (a < b);
+    return order != 0 ? order : (a->record > b->record) - (a->record < b->record);
 }
 
 void record_sorter_add(struct record_sorter *s, struct slice chunk)
@@ -31,10 +62,12 @@ void record_sorter_add(struct record_sorter *s, struct slice chunk)
     buffer_put(&s->chunks, chunk.data, chunk.length);
     CHECK(s->chunks.length <= UINT32_MAX);
     for (struct chunk_record record; chunk_next(&reader, &record);) {
-        if (!s->unordered && s->offsets.length > 0)
-            s->unordered =
-                compare(s->offsets.data + s->offsets.length - sizeof offset, &offset, s) > 0;
-        buffer_put(&s->offsets, &offset, sizeof offset);
+        struct entry entry = {offset, (uint32_t)s->keys.length, (uint32_t)record.key.length};
+
+        buffer_put(&s->keys, record.key.data, record.key.length);
+        if (!s->unordered && count_of(s) > 0)
+            s->unordered = compare(&entries_of(s)[count_of(s) - 1], &entry, s) > 0;
+        buffer_put(&s->entries, &entry, sizeof entry);
         offset = (uint32_t)(s->chunks.length - reader.left);
     }
     CHECK(reader_done(&reader));
@@ -42,22 +75,20 @@ void record_sorter_add(struct record_sorter *s, struct slice chunk)
 
 size_t record_sorter_bytes(const struct record_sorter *s)
 {
-    return s->chunks.length + s->offsets.length;
+    return s->chunks.length + s->keys.length + s->entries.length;
 }
 
-const uint32_t *record_sorter_sort(struct record_sorter *s, size_t *ret_count)
+size_t record_sorter_sort(struct record_sorter *s)
 {
-    uint32_t *offsets = (void *)s->offsets.data;
-
-    *ret_count = s->offsets.length / sizeof *offsets;
     if (s->unordered)
-        qsort_r(offsets, *ret_count, sizeof *offsets, compare, s);
-    return offsets;
+        qsort_r(entries_of(s), count_of(s), sizeof(struct entry), compare, s);
+    return count_of(s);
 }
 
 void record_sorter_release(struct record_sorter *s)
 {
     buffer_release(&s->chunks);
-    buffer_release(&s->offsets);
+    buffer_release(&s->keys);
+    buffer_release(&s->entries);
     *s = (struct record_sorter){.unordered = false};
 }
