@@ -146,13 +146,14 @@ const struct epoch_poll_entry *claim_find_led(const struct claim *c)
  * epoch learn from each other that it has served. */
 static void want(struct claim *c, const char *address)
 {
+    if (address[0] == '\0' || strcmp(address, c->epoch_poll.own.address) == 0)
+        return;
     const struct cell_config *list = host_members(c->host);
     bool trusts_links = !c->has_rival && c->has_told_served;
     for (const struct cell_member *m = list->members; m < list->members + CELL_MEMBERS_MAX; m++)
         if (trusts_links && strcmp(m->address, address) == 0 && host_is_linked(c->host, m->id))
             return;
-    if (address[0] != '\0' && strcmp(address, c->epoch_poll.own.address) != 0)
-        epoch_poll_want(&c->epoch_poll, address);
+    epoch_poll_want(&c->epoch_poll, address);
 }
 
 static void ask(struct claim *c, int64_t now_ns)
