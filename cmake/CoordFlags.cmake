@@ -32,6 +32,11 @@ if(COORD_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT COORD_SANITIZE)
     set(COORD_SHIPPED_LINK -flto=auto) # also for a program below tests/ that counts what ships
 endif()
 
+option(COORD_COVERAGE "Count the lines that run in the library and the server's core" OFF)
+if(COORD_COVERAGE)
+    add_link_options(--coverage)
+endif()
+
 # Sets the optimisation of a folder of the product.
 function(coord_choose_flags folder)
     set(flags "${CMAKE_C_FLAGS_RELWITHDEBINFO} ${COORD_FUZZED_FLAGS}")
@@ -41,6 +46,9 @@ function(coord_choose_flags folder)
         if(COORD_TESTS OR folder MATCHES "^(proto|libcoord|coordd/(contract|daemon|os))")
             string(APPEND flags " -ffat-lto-objects")
         endif()
+    endif()
+    if(COORD_COVERAGE AND folder MATCHES "^(libcoord|coordd/(paxos|state|service|replica|storage))")
+        set(flags "-O1 -w --coverage")
     endif()
     set(CMAKE_C_FLAGS_RELWITHDEBINFO ${flags} PARENT_SCOPE)
 endfunction()
