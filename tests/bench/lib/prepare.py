@@ -2,7 +2,6 @@
 
 import glob
 import os
-import shutil
 import sys
 
 from machine import run, say
@@ -87,8 +86,7 @@ def _is_built(name, folder):
 
 
 def peer(name, folder):
-    if name != "redis" or not shutil.which("redis-server"):
-        _install(name)
+    _install(name)
     if not _is_built(name, folder):
         say(f"building what loads {name}")
         run([BUILD, name, folder], BUILD_S)
