@@ -182,10 +182,13 @@ static void test_space__the_least_memory_bounds_the_state(void)
     leader = leader_of(c);
     cluster_run(c, 500);
     CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader].paxos), 200);
+    paxos_set_state_bytes_max(c->machines[2].paxos, 250);
+    cluster_run(c, 500);
+    CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader].paxos), 250);
     if (leader != 2) {
         cluster_crash(c, 2);
         cluster_run(c, 500);
-        CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader_of(c)].paxos), 200);
+        CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader_of(c)].paxos), 250);
     }
     cluster_free(c);
 }

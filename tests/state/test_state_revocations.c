@@ -55,6 +55,9 @@ static void test_revocations__the_newest_list_of_each_ca_stays_in_any_order(void
         CU_ASSERT(lab_same_hash(loaded, l.state) && number_of(loaded, ca) == newest[ca]);
         state_free(loaded);
     }
+    const uint8_t body[100 - REVOCATION_HEADER_BYTES] = {0};
+    CU_ASSERT(slice_equal(revocation_body(state_revocations(l.state)->list[0]),
+                          slice_of(body, sizeof body)));
     CU_ASSERT_EQUAL(state_revision(l.state), revision);
     lab_release(&l);
 }
