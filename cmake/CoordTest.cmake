@@ -19,6 +19,11 @@ function(coord_test name)
         OUTPUT_NAME ${name}
         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests/${folder})
     target_link_libraries(${target} PRIVATE ${arg_LIBS} coord_runner coord_flags)
+    if("${CMAKE_C_COMPILER_ID} ${CMAKE_BUILD_TYPE}" STREQUAL "GNU RelWithDebInfo")
+        # Assertions take longer to optimise than to run. At this level gcc warns of impossible paths.
+        set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS
+            -Og -Wno-maybe-uninitialized -Wno-format-truncation -Wno-format-overflow)
+    endif()
     # In a session of its own, for a fair share of the processors: see tests/run.
     add_test(NAME ${folder}/${name} COMMAND setsid --wait $<TARGET_FILE:${target}>)
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT 300)
