@@ -483,6 +483,11 @@ static bool is_local(const struct channel *c)
     return getsockname(c->wire.source.fd, &own, &length) == 0 && own.sa_family == AF_UNIX;
 }
 
+int64_t stream_heard_ns(struct stream *s)
+{
+    return channel_heard_ns(s->channel);
+}
+
 bool stream_is_local(struct stream *s)
 {
     pthread_mutex_lock(&s->channel->mutex);

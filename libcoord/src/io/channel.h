@@ -53,6 +53,7 @@ struct stream *stream_open(struct channel *c, const struct stream_calls *calls, 
 void stream_send(struct stream *s, struct slice bytes);
 /* False only while it has a TCP connection. */
 bool stream_is_local(struct stream *s);
+int64_t stream_heard_ns(struct stream *s); /* of its channel */
 size_t stream_unsent_bytes(struct stream *s);
 /* N if the certificate is of member N of a Byzantine cell; else 0. Only once a message has come. */
 uint32_t stream_member(const struct stream *s);

@@ -28,6 +28,7 @@ struct leg {
     int64_t detour_ns;    /* when a gateway may take over; NEVER_NS: not for the wait */
     bool may_detour;
     struct stream *stream; /* owned; NULL unless it is under way */
+    int64_t begun_ns;
     int64_t deadline_ns;
     uint32_t sends_count, member;
     bool has_answer;
@@ -306,6 +307,7 @@ static void leg_begin(struct unary *u, int64_t now)
 {
     struct leg *l = &u->legs[u->begun_count++];
     l->unary = u;
+    l->begun_ns = now;
     l->deadline_ns = ns_min(u->search.deadline_ns, deadline_of(u->search.patience_ms));
     u->next_ns = now + u->interval_ns;
     l->detour_ns = NEVER_NS;
@@ -315,6 +317,14 @@ static void leg_begin(struct unary *u, int64_t now)
     }
     leg_choose_way(l);
     leg_send(l);
+}
+
+static int64_t leg_overdue_at(const struct leg *l)
+{
+    int64_t silence_ns = ms_to_ns(l->unary->search.silence_ms);
+    if (silence_ns == 0)
+        return l->deadline_ns;
+    return ns_min(l->deadline_ns, ns_max(l->begun_ns, stream_heard_ns(l->stream)) + silence_ns);
 }
 
 /* ---- all servers; the mutex is held ---- */
@@ -364,7 +374,7 @@ static int64_t advance(struct unary *u)
     if (!u->planned && !plan(u, now))
         return now < u->search.deadline_ns ? u->search.deadline_ns : 0;
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
-        if (l->stream != NULL && l->deadline_ns <= now) {
+        if (l->stream != NULL && leg_overdue_at(l) <= now) {
             conn_unanswered(server_of(l), l->channel);
             leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
         } else if (l->stream != NULL && l->detour_ns <= now) {
@@ -375,7 +385,7 @@ static int64_t advance(struct unary *u)
         leg_begin(u, now);
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++)
         if (l->stream != NULL)
-            at_ns = ns_min(at_ns, ns_min(l->deadline_ns, l->detour_ns));
+            at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->detour_ns));
     if (u->begun_count < u->legs_count)
         at_ns = ns_min(at_ns, u->next_ns);
     return u->ended_count < u->legs_count ? at_ns : 0;

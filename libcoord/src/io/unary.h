@@ -31,6 +31,7 @@ const Coord__V1__ExecuteRequest *unary_any_status_request(void);
 struct unary_search {
     int64_t deadline_ns; /* of the whole search */
     int64_t patience_ms; /* for each server */
+    int64_t silence_ms;  /* if not 0, a server is also given up when it sends nothing for so long */
     uint32_t first;      /* index into the client's endpoints, modulo their count */
     /* Returns NULL if the answer is acceptable, else the reason. Without it, any is. */
     const char *(*refuses)(const Coord__V1__Answer *answer);

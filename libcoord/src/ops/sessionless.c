@@ -12,6 +12,7 @@
 
 enum {
     PAUSE_MS = 100,
+    TRANSFER_MS_MAX = 60000,
     /* For a status; it doubles with each search. The others may elect while a dead machine is
      * waited for. */
     PROBE_MS = 300,
@@ -43,6 +44,15 @@ static coord_error try_again(struct call *c, coord_error failure, const char *wh
     return call_pause(c, PAUSE_MS, probe);
 }
 
+/* A large answer on a slow link is awaited while bytes arrive. Other clients than short-lived ones
+ * keep the usual limit too, because the traffic of their sessions could hide a lost call. */
+static struct unary_search only_at(const struct call *c, const char *address, int64_t silence_ms)
+{
+    return (struct unary_search){.only = address,
+                                 .silence_ms = silence_ms,
+                                 .patience_ms = c->client->is_short_lived ? TRANSFER_MS_MAX : 0};
+}
+
 /* To the server that answered last. */
 static coord_error send_request(struct call *c)
 {
@@ -52,7 +62,7 @@ static coord_error send_request(struct call *c)
     CHECK(request != NULL);
     q->sends_left--;
     coord_error e = call_ask_first(
-        c, request, (struct unary_search){.only = call_found(c)->address}, requested);
+        c, request, only_at(c, call_found(c)->address, client_patience_ms(c->client)), requested);
     coord__v1__execute_request__free_unpacked(request, NULL);
     return e;
 }
@@ -132,9 +142,7 @@ coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *reque
     pthread_mutex_unlock(&c->client->mutex);
     if (writes || leader == NULL || client_kind(c->client)->no_sessionless != NULL)
         return probe(c, COORD_OK);
-    return call_ask_first(
-        c, request,
-        (struct unary_search){.only = leader->text, .patience_ms = first_patience_ms(c)}, guessed);
+    return call_ask_first(c, request, only_at(c, leader->text, first_patience_ms(c)), guessed);
 }
 
 static bool is_administrative(const Coord__V1__Write *w)

@@ -4,7 +4,7 @@
 import pathlib
 import unittest
 
-from support import cell
+from support import cell, narrow
 
 READS = ("get /ready", "get --quorum /ready", "stat /ready", "ls -R /", "tree /", "export /", "import --dry-run export",
          "diff /ready value", "diff -r /ready export", "find /", "grep 1 /", "history /ready", "leader /led", "locks",
@@ -37,6 +37,14 @@ class Reads(unittest.TestCase):
         before = own.json("session", "ls")["sessions"][-1]["session"]
         self.assertCountEqual(own.ok("find", "/t").split(), paths)
         self.assertEqual([s["session"] for s in own.json("session", "ls")["sessions"]], [before + 2])
+
+    def test_a_slow_answer_is_fetched_once(self):
+        own = self.enterContext(narrow.NarrowCell(1))
+        value = "x" * 100_000
+        own.ok("put", "/large", value)
+        own.narrow(100_000)  # so the deadline suffices for one transfer, but not for two
+        cell.until(lambda: own.ctl("--deadline", "1900ms", "get", "/large").stdout.strip() == value, 10,
+                   "the value arrives")
 
     def test_they_outlast_a_silent_leader(self):
         own = self.enterContext(cell.Cell(3))
