@@ -328,7 +328,8 @@ static void print_option_names(FILE *out)
         }
 }
 
-/* `topic` is a command or "all". Anything else gives the overview. */
+/* `topic` is the last argument: a command, or "help" for all of them. Anything else gives the
+ * overview. */
 static void print_help(const char *topic, FILE *out)
 {
     const struct subcommand *c = find_subcommand(topic);
@@ -337,17 +338,17 @@ static void print_help(const char *topic, FILE *out)
         return;
     }
     (void)fputs("usage: coordd COMMAND [OPTION VALUE]...\n\n", out);
-    if (strcmp(topic, "all") == 0) {
+    if (strcmp(topic, "help") == 0) {
         for (c = subcommands; c->name != NULL; c++)
             (void)fprintf(out, "%s\n", c->help);
-        (void)fputs("coordd version\ncoordd help [COMMAND|all]\n", out);
+        (void)fputs("coordd version\ncoordd help [COMMAND]\n", out);
         return;
     }
     for (c = subcommands; c->name != NULL; c++)
         (void)fprintf(out, "  coordd %-14s %s\n", c->name, c->summary);
     (void)fputs(
         "  coordd version        print the version\n"
-        "  coordd help COMMAND   describe a command and its options; `all` for every one\n\n"
+        "  coordd help COMMAND   describe a command and its options; without one, all\n\n"
         "Try `coordd dev` first. It keeps its data in ~/.local/state/coord/dev by default;\n"
         "that name ends in -cells or -byzantine for those kinds of cell.\n\n"
         "Options, which `coordd help COMMAND` explains:",

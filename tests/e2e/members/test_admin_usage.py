@@ -92,7 +92,7 @@ class AdminUsage(unittest.TestCase):
         self.assert_fails(cell.run([cell.COORDCTL, "member", "rm", "3"]), 2, "subcommand 'rm'")
 
     def test_the_overview_is_short_and_names_every_command_and_option(self):
-        short, full = coordd("--help").stdout, coordd("help", "all").stdout
+        short, full = coordd("--help").stdout, coordd("help").stdout
         self.assertLess(short.count("\n"), 30)
         for pattern in r"--[a-z-]+", r"(?m)^ {0,2}coordd ([a-z-]+)":
             self.assertEqual(set(re.findall(pattern, short)), set(re.findall(pattern, full)))
