@@ -84,6 +84,24 @@ class RoundTrips(unittest.TestCase):
         cell.until(lambda: metrics.scrape(follower)["coord_forwarded_streams"] == 0, 10, "the holder has moved")
         own.ok("check", sequencer)
 
+    def test_a_local_user_keeps_its_identity_when_it_begins_at_a_follower(self):
+        own = self.enterContext(cell.Cell(3, options=cell.STEADY))
+        own.wait_agree()
+        for path, server in ("/a", own.leader()), ("/b", own.followers()[0]):
+            own.ok("--endpoints", server.address, "lock", "--keep", "60s", path)
+            self.assertRegex(own.ctl("lock", "--try", path).stderr, "kept by (?!anonymous)")
+
+    def test_a_holder_survives_a_follower_that_freezes_before_the_move(self):
+        own = self.enterContext(Secured(3, options=cell.STEADY))
+        own.wait_agree()
+        follower, leader = own.followers()[0], own.leader()
+        sequencer = self.enterContext(own.begin("--endpoints", follower.address, "lock", "--ttl", "3s", "/job")).line()
+        follower.pause()
+        self.addCleanup(follower.resume)
+        rival = own.ctl("--endpoints", leader.address, "lock", "--wait", "3500ms", "/job", "--", "true")
+        self.assertEqual(rival.returncode, 75)
+        own.ok("--endpoints", leader.address, "check", sequencer)
+
 
 if __name__ == "__main__":
     cell.main()
