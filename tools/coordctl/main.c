@@ -77,7 +77,7 @@ static void warn_of_strays(int argc, char **argv)
     }
 }
 
-/* False also if the servers' first cell does not answer soon. */
+/* False also if the servers' default cell does not answer soon. */
 static bool is_first_cell(const struct cell *cell)
 {
     enum { WAIT_MS = 1000 };

@@ -32,7 +32,7 @@ enum { LOOK_MS_MAX = 500, DETAIL_BYTES = 256 };
 /* While connections are refused: a status request waits for no server to start. */
 enum { CONNECT_MS_MAX = 2000 };
 
-/* To learn the name of the servers' first cell, which may be down. */
+/* To learn the name of the servers' default cell, which may be down. */
 enum { FIRST_CELL_MS_MAX = 2000 };
 
 /* So long nothing is said to a person who waits for the cell. */

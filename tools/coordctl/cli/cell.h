@@ -11,7 +11,7 @@
 
 struct cell {
     const char *endpoints;
-    const char *default_name;         /* borrowed; the cell of plain paths. "": the first */
+    const char *default_name;         /* borrowed; the cell of plain paths. "": the default */
     char name[PATHS_CELL_NAME_BYTES]; /* of this one; likewise */
     int64_t deadline_ms;
     int64_t ttl_ms;
