@@ -7,30 +7,28 @@
 
 enum { BYTES_MAX = 1024 };
 
-static void expect_same_bytes(ProtobufCMessage *message, unsigned choice)
+/* `kept` counts the fields outside the oneof that are set, or are strings. */
+static void expect_same_bytes(ProtobufCMessage *message, unsigned choice, unsigned kept)
 {
     const ProtobufCMessageDescriptor *whole = message->descriptor;
     uint8_t expected[BYTES_MAX], found[BYTES_MAX];
     size_t length = protobuf_c_message_pack(message, expected);
-    unsigned fields_count = choice != 0;
     struct narrow n;
 
-    for (unsigned i = 0; i < whole->n_fields; i++)
-        fields_count += (whole->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0;
     narrow_message(&n, message, choice);
-    CU_ASSERT(n.descriptor.n_fields <= fields_count);
+    CU_ASSERT_EQUAL(n.descriptor.n_fields, kept + (choice != 0));
     CU_ASSERT_EQUAL(protobuf_c_message_get_packed_size(message), length);
     CU_ASSERT_EQUAL(protobuf_c_message_pack(message, found), length);
     CU_ASSERT_EQUAL(memcmp(found, expected, length), 0);
     message->descriptor = whole;
 }
 
-static void try_every_choice(ProtobufCMessage *message)
+static void try_every_choice(ProtobufCMessage *message, unsigned kept)
 {
     static max_align_t room[BYTES_MAX];
     void *body = room;
 
-    expect_same_bytes(message, 0);
+    expect_same_bytes(message, 0, kept);
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &message->descriptor->fields[i];
         if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
@@ -38,7 +36,7 @@ static void try_every_choice(ProtobufCMessage *message)
         protobuf_c_message_init(f->descriptor, body);
         memcpy((char *)message + f->quantifier_offset, &f->id, sizeof f->id);
         memcpy((char *)message + f->offset, &body, sizeof body);
-        expect_same_bytes(message, f->id);
+        expect_same_bytes(message, f->id, kept);
     }
 }
 
@@ -48,16 +46,16 @@ static void test_narrow__commands_and_answers_keep_their_bytes(void)
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     char text[] = "text";
 
-    expect_same_bytes(&command.base, 0);
-    expect_same_bytes(&answer.base, 0);
+    expect_same_bytes(&command.base, 0, 1);
+    expect_same_bytes(&answer.base, 0, 1);
     command.pins = 1;
     command.level = 6;
     command.answered_above = UINT64_C(1) << 32;
     command.session = command.seq = command.lowest = answer.revision = answer.epoch = 300;
     command.principal = answer.message = text;
     answer.status = COORD__V1__STATUS__QUOTA;
-    try_every_choice(&command.base);
-    try_every_choice(&answer.base);
+    try_every_choice(&command.base, 7);
+    try_every_choice(&answer.base, 4);
 }
 
 int main(int argc, char **argv)
