@@ -20,9 +20,8 @@ function(coord_test name)
         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests/${folder})
     target_link_libraries(${target} PRIVATE ${arg_LIBS} coord_runner coord_flags)
     if("${CMAKE_C_COMPILER_ID} ${CMAKE_BUILD_TYPE}" STREQUAL "GNU RelWithDebInfo")
-        # Assertions take longer to optimise than to run. At this level gcc warns of impossible paths.
-        set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS
-            -Og -Wno-maybe-uninitialized -Wno-format-truncation -Wno-format-overflow)
+        # Assertions take longer to optimise than to run.
+        set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS -Og)
     endif()
     # In a session of its own, for a fair share of the processors: see tests/run.
     add_test(NAME ${folder}/${name} COMMAND setsid --wait $<TARGET_FILE:${target}>)
