@@ -10,3 +10,6 @@ coord_test(test_step_down LIBS coordctl_parts)
 target_link_options(coordctl-test_step_down PRIVATE -Wl,--wrap=signals_now_ms
     -Wl,--wrap=cell_need_client -Wl,--wrap=coord_step_down -Wl,--wrap=coord_status_get
     -Wl,--wrap=coord_status_free)
+coord_test(test_mirror LIBS coordctl_parts)
+target_link_options(coordctl-test_mirror PRIVATE -Wl,--wrap=coord_stat_get_async -Wl,--wrap=walk_run
+    -Wl,--wrap=coord_history -Wl,--wrap=coord_history_page_free)

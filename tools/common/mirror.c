@@ -23,6 +23,7 @@ struct update {
     struct mirror *m;
     struct problem *why;
     struct tree fresh;
+    uint64_t newest; /* the highest revision that modified a node of `fresh` */
     sem_t answered;
     coord_error error;
     const char *path; /* of the last read, which gave the rest */
@@ -118,7 +119,10 @@ static coord_error check_size(struct update *u, size_t bytes)
 
 static void keep(void *context, const struct walk_node *node)
 {
-    set_kind(tree_set(context, node->path, node->value, node->length),
+    struct update *u = context;
+    if (node->stat->modified_revision > u->newest)
+        u->newest = node->stat->modified_revision;
+    set_kind(tree_set(&u->fresh, node->path, node->value, node->length),
              node->stat->owner_session != 0, walk_is_only_a_lock(node->stat));
 }
 
@@ -177,7 +181,7 @@ static coord_error read_after_gap(struct update *u)
                      .deadline_ms = m->deadline_ms,
                      .bytes_max = MIRROR_BYTES_MAX,
                      .visit = keep,
-                     .context = &u->fresh,
+                     .context = u,
                      .unreadable = &u->fresh,
                      .progress = m->progress};
     coord_error error = walk_run(&w, m->sources, m->sources_count, u->why);
@@ -328,7 +332,8 @@ coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_sessi
     if (error == COORD_OK)
         error = read_after_gap(&u);
     mark_gap(m);
-    *ret_exact = error == COORD_OK && is_unchanged_since(m, u.revision);
+    /* The history omits the nodes that the reader may no longer read. */
+    *ret_exact = error == COORD_OK && u.newest <= u.revision && is_unchanged_since(m, u.revision);
     if (!*ret_exact) {
         tree_release(&m->nodes);
         m->nodes = (struct tree){0};
