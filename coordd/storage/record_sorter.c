@@ -6,7 +6,7 @@
 
 #include "libcoord/base/check.h"
 
-enum { PREFETCH_BYTES = 256, CACHE_LINE_BYTES = 64 };
+enum { PREFETCH_BYTES = 256, CACHE_LINE_BYTES = 64, RUN_RECORDS = 256 };
 
 /* The first two are offsets, in `chunks` and in `keys`. */
 struct entry {
@@ -78,10 +78,43 @@ size_t record_sorter_bytes(const struct record_sorter *s)
     return s->chunks.length + s->keys.length + s->entries.length;
 }
 
+/* Keeps the last of the sorted entries of each key, and returns their number. */
+static size_t drop_superseded(struct record_sorter *s)
+{
+    struct entry *e = entries_of(s);
+    size_t count = count_of(s), kept = 0;
+
+    for (size_t i = 0; i < count; i++)
+        if (i + 1 == count || slice_compare(key_of(s, &e[i]), key_of(s, &e[i + 1])) != 0)
+            e[kept++] = e[i];
+    return kept;
+}
+
+/* SQLite compares a new key with the next higher row, and copies that row's whole value to do so.
+ * In one ascending run, a million keys could all have the same row of several MiB above them. So
+ * the middle run goes first, and only a logarithmic number of runs lies beside any old row. */
+static void put_runs(struct buffer *to, const struct entry *sorted, size_t count)
+{
+    if (count == 0)
+        return;
+    size_t start = (count - 1) / RUN_RECORDS / 2 * RUN_RECORDS;
+    size_t end = count - start < RUN_RECORDS ? count : start + RUN_RECORDS;
+
+    buffer_put(to, sorted + start, (end - start) * sizeof *sorted);
+    put_runs(to, sorted, start);
+    put_runs(to, sorted + end, count - end);
+}
+
 size_t record_sorter_sort(struct record_sorter *s)
 {
-    if (s->unordered)
+    if (s->unordered) {
+        struct buffer runs = BUFFER_INIT;
+
         qsort_r(entries_of(s), count_of(s), sizeof(struct entry), compare, s);
+        put_runs(&runs, entries_of(s), drop_superseded(s));
+        buffer_release(&s->entries);
+        s->entries = runs;
+    }
     return count_of(s);
 }
 

@@ -1,5 +1,5 @@
-/* record_sorter.h - collects the records of chunks, and returns them in the order of their keys.
- * Records with the same key keep their order. */
+/* record_sorter.h - collects the records of chunks, and returns them in runs of adjacent keys.
+ * A record may be left out if a later one has its key, and never follows that one. */
 #ifndef COORD_STORAGE_RECORD_SORTER_H
 #define COORD_STORAGE_RECORD_SORTER_H
 
@@ -15,7 +15,7 @@ struct record_sorter {
 
 void record_sorter_add(struct record_sorter *s, struct slice chunk);
 size_t record_sorter_bytes(const struct record_sorter *s);
-/* Returns the number of records. Until the next change, record_sorter_at has them in order. */
+/* Returns the number of records. Until the next change, record_sorter_at has them. */
 size_t record_sorter_sort(struct record_sorter *s);
 struct chunk_record record_sorter_at(const struct record_sorter *s, size_t index);
 /* It is empty afterwards, and can be used again. */
