@@ -56,6 +56,8 @@ class Rivals(unittest.TestCase):
         cell.until(lambda: loser.has_started() or "for good" in loser.said(), cell.READY_S, "it decides")
         if loser.has_started():
             self.fail(f"the token {token(c)} of another history follows {before}")
+        c.boot(winner)
+        winner.wait_started()  # the third restore has met no winner, and with --no-wait would serve
         c.start()
         self.assertGreater(token(c), before)
 
