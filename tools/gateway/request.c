@@ -138,9 +138,10 @@ static bool store(struct parser *p, const struct field *f, const cJSON *value)
         *(int64_t *)to = (int64_t)number;
         return true;
     }
-    if (!cJSON_IsString(value))
+    const char *given = cJSON_GetStringValue(value);
+    if (given == NULL)
         return problem_set(p->why, "%s: must be a string", f->name);
-    char *text = memory_copy(value->valuestring, strlen(value->valuestring));
+    char *text = memory_copy(given, strlen(given));
     *(char **)to = text;
     return check_text(f, text, p->why);
 }
