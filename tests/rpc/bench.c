@@ -33,9 +33,13 @@ static void on_event(void *context, struct replica_event *event)
     if (event->principal != NULL)
         (void)snprintf(s->principal, sizeof s->principal, "%s", event->principal);
     if (event->kind == REPLICA_EVENT_PEER_MESSAGE && s->peer_cpu_ms > 0) {
+        s->peer_pause_ns = s->peer_served_ns == 0
+                               ? INT64_MAX
+                               : ns_min(s->peer_pause_ns, rpc_now_ns() - s->peer_served_ns);
         for (int64_t end_ns = clock_thread_ns() + s->peer_cpu_ms * 1000000L;
              clock_thread_ns() < end_ns;)
             continue;
+        s->peer_served_ns = rpc_now_ns();
     } else if (event->kind == REPLICA_EVENT_STREAM_OPENED) {
         s->stream = event->stream;
         s->opened++;

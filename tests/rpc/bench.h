@@ -33,6 +33,7 @@ struct server {
     bool echoes;     /* every message of a client goes back to it */
     int message_ms;  /* serving a message of a client takes at least this long */
     int peer_cpu_ms; /* a member's message costs so much CPU time */
+    int64_t peer_served_ns, peer_pause_ns; /* the end of the last one, and the shortest pause */
     struct seen seen[BENCH_EVENTS_MAX];
     unsigned seen_count;
     uint64_t stream; /* the last one opened */

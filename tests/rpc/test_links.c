@@ -516,7 +516,7 @@ static void test_links__another_epoch_is_refused(void)
     close_both(f);
 }
 
-enum { FLOOD_COUNT = 6, FLOOD_CPU_MS = 60 };
+enum { FLOOD_COUNT = 6, FLOOD_CPU_MS = 60, CREDIT_MS = 40 };
 
 static bool has_flood(void *context)
 {
@@ -552,9 +552,11 @@ static void expect_paced(bool (*has_all)(void *context))
     for (int i = 0; i < FLOOD_COUNT; i++)
         send_to(&f->two, 1, "flood");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, has_all, f));
-    /* No pause follows the last one, whose work makes up for the peer's credit of 40 ms. */
+    /* No pause follows the last one, whose work makes up for the peer's credit. */
     CU_ASSERT_TRUE((rpc_now_ns() - began_ns) / 1000000 >=
                    2 * (FLOOD_COUNT - 1) * FLOOD_CPU_MS - FLOOD_CPU_MS / 2);
+    /* On a busy machine the work alone can take that long. */
+    CU_ASSERT_TRUE(f->one.peer_pause_ns >= ms_to_ns(FLOOD_CPU_MS - CREDIT_MS));
     CU_ASSERT_TRUE(both_up(f));
     server_close(&f->one);
     server_close(&f->two);
