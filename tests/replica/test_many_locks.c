@@ -1,6 +1,7 @@
 /* test_many_locks.c - the leader's work for revocations and lock delays stays bounded. */
 #include <CUnit/CUnit.h>
 #include <stdio.h>
+#include <sys/time.h>
 #include <time.h>
 
 #include "coordd/service/batch.h"
@@ -99,9 +100,17 @@ static void test_many_locks__sessions_that_expire_together_do_not_scan_the_delay
     CU_ASSERT(expiry_cost(60) < 10 * expiry_cost(1));
 }
 
+/* SIGVTALRM ends the program after so much CPU time. 0 lifts the limit. */
+static void limit_cpu(int seconds)
+{
+    const struct itimerval limit = {.it_value.tv_sec = seconds};
+
+    CU_ASSERT_EQUAL(setitimer(ITIMER_VIRTUAL, &limit, NULL), 0);
+}
+
 static void test_many_locks__a_delay_that_ends_while_the_queue_is_full_causes_no_spin(void)
 {
-    enum { DELAY_MS = 1500, LEADER_LEASE_MS = 2000, SLOTS_UNDER_WAY = 64 };
+    enum { DELAY_MS = 1500, LEADER_LEASE_MS = 2000, SLOTS_UNDER_WAY = 64, SPIN_SECONDS = 10 };
     const uint64_t flood =
         (BATCH_QUEUE_MAX + BATCH_QUEUE_SPARED + SLOTS_UNDER_WAY) * (uint64_t)BATCH_COMMANDS_MAX;
     struct bench *b = bench_new_with(1, LEADER_LEASE_MS);
@@ -117,7 +126,9 @@ static void test_many_locks__a_delay_that_ends_while_the_queue_is_full_causes_no
     for (uint64_t seq = 2; seq < flood && b->streams[s.stream].out.length == 0; seq++)
         bench_write(b, s.stream, seq, &write);
     CU_ASSERT(b->streams[s.stream].out.length > 0); /* THROTTLED */
+    limit_cpu(SPIN_SECONDS);
     bench_run(b, DELAY_MS);
+    limit_cpu(0);
     CU_ASSERT(b->wake_at_ns > b->now_ns);
     bench_unstick(b);
     bench_run(b, DELAY_MS);
