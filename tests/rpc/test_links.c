@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "coordd/rpc/link.h"
+#include "libcoord/base/units.h"
 #include "tests/rpc/bench.h"
 #include "tests/support/runner.h"
 
