@@ -1,8 +1,10 @@
 """SASL for the tests of the relay: files of users, Debian's KDC on loopback, and a client's steps."""
 
 import contextlib
+import hashlib
 import os
 import pathlib
+import re
 import socket
 import unittest.mock
 
@@ -30,6 +32,21 @@ def log_in(client, user=None, password=None, steps=9, **options):
         if sasl.complete or (not (token := sasl.process(challenge)) and sasl.complete):
             break
         challenge = client.call(jute.SASL, jute.sized(token or b"")).buffer()
+    return client
+
+
+def log_in_for(client, user, password, other):
+    """With DIGEST-MD5, and with `other` as the authzid of RFC 2831, which pure-sasl does not send."""
+    challenge = client.call(jute.SASL, jute.sized(b"")).buffer().decode()
+    given = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
+    realm, nonce, uri = given["realm"], given["nonce"], "zookeeper/zk-sasl-md5"
+    secret = hashlib.md5(f"{user}:{realm}:{password}".encode()).digest()
+    a1 = hashlib.md5(secret + f":{nonce}:ours:{other}".encode()).hexdigest()
+    a2 = hashlib.md5(f"AUTHENTICATE:{uri}".encode()).hexdigest()
+    proof = hashlib.md5(f"{a1}:{nonce}:00000001:ours:auth:{a2}".encode()).hexdigest()
+    client.call(jute.SASL, jute.sized(
+        f'username="{user}",realm="{realm}",nonce="{nonce}",cnonce="ours",nc=00000001,qop=auth,'
+        f'digest-uri="{uri}",authzid="{other}",response={proof}'))
     return client
 
 

@@ -62,6 +62,7 @@ class Sasl(unittest.TestCase):
             self.assertRefused(jute.NO_AUTH, other.get, "/anns")
         self.assertEqual(log_in(self.client(), "boss", "word").get("/anns")[0], b"x")
         self.assertEqual(ids(log_in(self.client(), authorization_id="ann")), [f"client@{REALM}"])
+        self.assertEqual(ids(realm.log_in_for(self.client(), "super", "word", "boss")), ["super"])
 
     def test_a_failure_ends_that_connection_alone(self):
         self.serve()
