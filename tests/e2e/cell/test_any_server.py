@@ -142,6 +142,7 @@ class AnyServer(unittest.TestCase):
         self.assertNotEqual(wire.answer_status(put().messages[0]), 0)
         self.assertEqual(scrape(self.follower)["coord_forwarded_streams_total"], 0)
         self.assertEqual(wire.answer_status(put(*TO_LEADER).messages[0]), 0)
+        self.cell.wait_agree()  # a redirect carries its server's revision
         self.assertEqual(put(f"coord-forward={self.other.id}").messages, put().messages)  # one hop
         self.assertEqual(put("coord-forward=9").status, FAILED_PRECONDITION)
         for bad in "", "0", "-1", "Leader", "9" * 30:
