@@ -24,6 +24,7 @@ struct update {
     struct problem *why;
     struct tree fresh;
     uint64_t newest; /* the highest revision that modified a node of `fresh` */
+    size_t expected; /* the children that those nodes had when they were read */
     sem_t answered;
     coord_error error;
     const char *path; /* of the last read, which gave the rest */
@@ -122,6 +123,7 @@ static void keep(void *context, const struct walk_node *node)
     struct update *u = context;
     if (node->stat->modified_revision > u->newest)
         u->newest = node->stat->modified_revision;
+    u->expected += node->stat->children_count;
     set_kind(tree_set(&u->fresh, node->path, node->value, node->length),
              node->stat->owner_session != 0, walk_is_only_a_lock(node->stat));
 }
@@ -320,6 +322,15 @@ static bool is_unchanged_since(const struct mirror *m, uint64_t revision)
     return is_unchanged;
 }
 
+/* Of all nodes in the copy, including the hidden children. */
+static size_t count_children(const struct tree *t)
+{
+    size_t count = t->hidden;
+    for (size_t i = 0; i < t->count; i++)
+        count += (t->exists && t->children[i].exists) + count_children(&t->children[i]);
+    return count;
+}
+
 coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_session *reader,
                              bool *ret_exact, struct problem *why)
 {
@@ -333,7 +344,8 @@ coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_sessi
         error = read_after_gap(&u);
     mark_gap(m);
     /* The history omits the nodes that the reader may no longer read. */
-    *ret_exact = error == COORD_OK && u.newest <= u.revision && is_unchanged_since(m, u.revision);
+    *ret_exact = error == COORD_OK && u.newest <= u.revision &&
+                 count_children(&m->nodes) == u.expected && is_unchanged_since(m, u.revision);
     if (!*ret_exact) {
         tree_release(&m->nodes);
         m->nodes = (struct tree){0};
