@@ -65,7 +65,8 @@ class Commands(WithCommand):
             cell.until(lambda: not cell.is_alive(self.work), 5, "the work is dead")
 
     def test_the_kernel_continues_a_stopped_nested_guardian(self):
-        self.begin_seen(f"exec {cell.COORDCTL} lock --ttl 60s /stopped -- {WORK}")
+        # A witness that is still starting would be tied too, and be counted in the guardian's place.
+        self.begin_seen(f"exec {cell.COORDCTL} lock --ttl 60s --no-witness /stopped -- {WORK}")
         nested, = children(self.work)
         for pid in self.adopt(f"pid {nested}"), self.holder.process.pid:
             pause(pid)

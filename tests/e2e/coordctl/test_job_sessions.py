@@ -12,7 +12,7 @@ from unittest import mock
 from support import cell
 from support.processes import children, pause
 from guarded import Terminal
-from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand
+from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand, witnesses
 
 ATTACHED = f"setsid --fork --wait {WORK}; :"
 
@@ -140,6 +140,9 @@ class Sessions(WithCommand):
 
     def test_the_witness_of_a_nested_lock_is_spared(self):
         self.begin(f"{cell.COORDCTL} lock --ttl 60s /nested -- {ATTACHED}")
+        shell, = children(self.guardian)
+        witness, = witnesses(*children(shell))
+        cell.until(lambda: cell.run(["cat", f"/proc/{witness}/comm"]).stdout == "coord-witness\n", 5, "the witness has started")
         self.holder.signal(signal.SIGKILL)
         self.assert_next_is_alone()
         self.assert_passes_on("/nested")
