@@ -77,9 +77,9 @@ class WithCommand(WithWork):
         self.work = self.adopt(self.holder.line())
         self.guardian, = children(self.holder.process.pid)
 
-    def begin_unseen(self, options):
+    def begin_unseen(self, options, script=UNDER_TIMEOUT):
         """The work starts while the guardian is stopped."""
-        self.begin("echo pid $$; read; " + UNDER_TIMEOUT, options)
+        self.begin("echo pid $$; read; " + script, options)
         pause(self.guardian)
         self.tell(self.holder, "")
         self.work = self.adopt(self.holder.line(1))

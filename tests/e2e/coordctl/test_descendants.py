@@ -65,9 +65,11 @@ class Commands(WithCommand):
             cell.until(lambda: not cell.is_alive(self.work), 5, "the work is dead")
 
     def test_the_kernel_continues_a_stopped_nested_guardian(self):
-        # A witness that is still starting would be tied too, and be counted in the guardian's place.
-        self.begin_seen(f"exec {cell.COORDCTL} lock --ttl 60s --no-witness /stopped -- {WORK}")
-        nested, = children(self.work)
+        # A guardian or witness that is seen while it starts would be tied as work.
+        self.begin_unseen((*SHORT, "--no-witness"), f"exec {cell.COORDCTL} lock --ttl 60s --no-witness /stopped -- {WORK}")
+        os.kill(self.guardian, signal.SIGCONT)
+        cell.until(lambda: self.tied_count() == 2, 5, "the guardian has seen the nested one")
+        nested, = children(*children(self.guardian))
         for pid in self.adopt(f"pid {nested}"), self.holder.process.pid:
             pause(pid)
         os.kill(self.guardian, signal.SIGKILL)
