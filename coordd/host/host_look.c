@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "coordd/host/host_inner.h"
-#include "coordd/host/state_limit.h"
 #include "coordd/host/vitals.h"
 #include "coordd/os/clock.h"
 #include "coordd/state/acl.h"
@@ -54,29 +53,12 @@ static void warn_if_exposed(struct host *h)
     h->exposed = exposed;
 }
 
-/* A new member learns the size of the data only when it has caught up, and its limit counts only
- * when it votes. */
-static void adapt_state_limit(struct host *h)
-{
-    if (!h->loaded.is_new)
-        return;
-    const struct cell_config *list = host_members(h);
-    const struct cell_member *self = cell_find(list, host_identity(h)->self);
-    struct replica_view view;
-    engine_view(h->loaded.engine, clock_now_ns(), &view);
-    if (self == NULL || self->role != MEMBER_VOTER || view.applied <= list->voters_slot)
-        return;
-    h->loaded.is_new = false;
-    state_limit_adapt(h->config, h->loaded.engine, true);
-}
-
 void host_look(struct host *h)
 {
     if (h->driver.rpc == NULL)
         return;
     struct scope *outer = scope_enter(&h->scope);
     warn_if_exposed(h);
-    adapt_state_limit(h);
     notice_move(h);
     report_transport(h);
     connection_quotas_update(h->connection_quotas, engine_state(h->loaded.engine));

@@ -9,6 +9,7 @@
 
 #include "coordd/host/engine.h"
 #include "coordd/host/positions.h"
+#include "coordd/host/state_limit.h"
 #include "coordd/seats/rule/epoch.h"
 #include "coordd/storage/checkpoint.h"
 #include "coordd/storage/epoch_file.h"
@@ -24,7 +25,7 @@ struct loaded {
     uint64_t took_ms;
     struct epoch_facts epoch;
     enum epoch_copy copy;
-    bool is_new;  /* the directory has not served before, and may still be catching up */
+    struct state_limit limit;
     bool founded; /* the directory holds the founding entry, or may once have held it */
 };
 

@@ -52,17 +52,30 @@ static uint64_t size_of(const struct engine *engine)
 }
 
 /* A cell that has filled its limit is over it only by the writes that were under way. */
-static bool is_far_over_limit(const struct engine *engine)
+static bool is_far_over(const struct engine *engine, uint64_t limit)
 {
-    uint64_t limit = engine->config->state_bytes_max;
     return size_of(engine) > limit + limit / 8;
 }
 
-static void use_larger_limit(const struct serve_config *set, struct engine *engine)
+static bool needs_larger_limit(const struct state_limit *l, const struct engine *engine)
 {
-    uint64_t limit = share_of(set, memory_bytes("") / 3);
-    if (set->state_bytes_max != STATE_BYTES_AUTO || limit <= engine->config->state_bytes_max)
-        return;
+    if (size_of(engine) <= l->usual_bytes / 2)
+        return false;
+    uint32_t level = engine_members(engine)->level;
+    return level <= LEVEL_BOUNDS ||
+           ((l->is_new || level < LEVEL_0_5) && is_far_over(engine, l->usual_bytes));
+}
+
+static void set_limit(struct engine *engine, uint64_t bytes)
+{
+    engine->config->state_bytes_max = bytes;
+    if (engine->update_state_limit != NULL)
+        engine->update_state_limit(engine);
+}
+
+static void keep_larger_limit(struct state_limit *l, const struct serve_config *set,
+                              struct engine *engine)
+{
     int fd = open(mark_of(set).path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd >= 0)
         (void)close(fd);
@@ -70,35 +83,54 @@ static void use_larger_limit(const struct serve_config *set, struct engine *engi
                 log_text("text", "this server has too little memory for the cell's data, and keeps "
                                  "the larger state limit of release 0.3.0"),
                 log_number("state_mib", size_of(engine) / MIB),
-                log_number("limit_mib", limit / MIB),
+                log_number("limit_mib", l->larger_bytes / MIB),
                 log_text("so", "heavy writes can exhaust its memory; add 100 MiB and delete the "
                                "file large-state, or set state_mib"));
-    engine->config->state_bytes_max = limit;
-    if (engine->update_state_limit != NULL)
-        engine->update_state_limit(engine);
+    set_limit(engine, l->larger_bytes);
+    l->is_settled = true;
 }
 
-void state_limit_adapt(const struct serve_config *set, struct engine *engine, bool is_new)
+void state_limit_round(struct state_limit *l, const struct serve_config *set, struct engine *engine)
 {
-    if (size_of(engine) <= engine->config->state_bytes_max / 2)
+    if (l->is_settled)
         return;
-    uint32_t level = engine_members(engine)->level;
-    if (level <= LEVEL_BOUNDS || ((is_new || level < LEVEL_0_5) && is_far_over_limit(engine)))
-        use_larger_limit(set, engine);
+    struct replica_view view;
+    engine_view(engine, clock_now_ns(), &view);
+    const struct cell_config *list = engine_members(engine);
+    const struct cell_member *self = cell_find(list, engine->config->self);
+    if (self == NULL || self->role != MEMBER_VOTER) {
+        /* At a promotion the leader counts the limit that was last reported. So a member reports
+         * the larger one while it may need it, and decides when it votes. */
+        l->is_new = true;
+        bool may_need = view.lost || view.state_bytes > l->usual_bytes / 2;
+        set_limit(engine, may_need ? l->larger_bytes : l->usual_bytes);
+        return;
+    }
+    if (view.applied <= list->voters_slot)
+        return;
+    if (needs_larger_limit(l, engine)) {
+        keep_larger_limit(l, set, engine);
+        return;
+    }
+    set_limit(engine, l->usual_bytes);
+    l->is_new = false;
+    l->is_settled = view.led && view.applied >= view.leader_chosen;
 }
 
 /* The smallest limit of the members holds for the whole cell. A cell that has filled this limit
  * must start, so that nodes can be deleted. */
-int state_limit_check(const struct serve_config *set, struct engine *engine, bool is_new)
+int state_limit_check(struct state_limit *l, const struct serve_config *set, struct engine *engine)
 {
-    if (access(mark_of(set).path, F_OK) == 0)
-        use_larger_limit(set, engine);
-    state_limit_adapt(set, engine, is_new);
+    l->usual_bytes = engine->config->state_bytes_max;
+    l->larger_bytes = share_of(set, memory_bytes("") / 3);
+    l->is_settled = set->state_bytes_max != STATE_BYTES_AUTO || l->larger_bytes <= l->usual_bytes;
+    if (!l->is_settled && (access(mark_of(set).path, F_OK) == 0 || needs_larger_limit(l, engine)))
+        keep_larger_limit(l, set, engine);
     uint64_t limit = engine->config->state_bytes_max, bytes = size_of(engine);
     if (limit == 0 || bytes < limit)
         return COORDD_EXIT_OK;
     bool refuses = set->state_bytes_max == STATE_BYTES_AUTO && set->neighbours_count > 0 &&
-                   engine_members(engine)->level > LEVEL_BOUNDS && is_far_over_limit(engine);
+                   engine_members(engine)->level > LEVEL_BOUNDS && is_far_over(engine, limit);
     LOG_ERROR(
         "limit", log_text("text", "the cell holds more than its limit on this server"),
         log_number("state_mib", bytes / MIB), log_number("limit_mib", limit / MIB),

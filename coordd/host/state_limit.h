@@ -11,10 +11,18 @@
 
 /* In bytes, from state_mib or its default; 0: no limit. */
 uint64_t state_limit_of(const struct serve_config *set);
-/* Gives the engine the larger limit if its data needs it. `is_new`: this member has received or
- * restored the data, and has not seen it grow. */
-void state_limit_adapt(const struct serve_config *set, struct engine *engine, bool is_new);
+
+/* A member's choice between the two limits. The caller sets only `is_new`. */
+struct state_limit {
+    bool is_new; /* the data did not grow under this member's limit */
+    bool is_settled;
+    uint64_t usual_bytes, larger_bytes;
+};
+
 /* After a load: adapts the limit, and logs a state that exceeds it. Returns an exit status. */
-int state_limit_check(const struct serve_config *set, struct engine *engine, bool is_new);
+int state_limit_check(struct state_limit *l, const struct serve_config *set, struct engine *engine);
+/* After each round: adapts the limit, until the member votes and has caught up. */
+void state_limit_round(struct state_limit *l, const struct serve_config *set,
+                       struct engine *engine);
 
 #endif

@@ -26,9 +26,9 @@ class SmallMachines(unittest.TestCase):
         script.chmod(0o755)
         return str(script)
 
-    def fill(self, own, mib, *options):
+    def fill(self, own, mib, *options, prefix="/"):
         return own.ctl(*options, "import", "-", seconds=60, input="".join(
-            json.dumps({"path": f"/{n}", "content": "x" * (MIB // 8)}) + "\n" for n in range(int(8 * mib))))
+            json.dumps({"path": f"{prefix}{n}", "content": "x" * (MIB // 8)}) + "\n" for n in range(int(8 * mib))))
 
     def old_cell(self, members, mib):
         release.V0_3.build()
@@ -50,8 +50,45 @@ class SmallMachines(unittest.TestCase):
             self.assert_serves(own)
             self.assertIn("warning limit", server.said())
         own.ok("level", "raise")
-        own.replace(own.followers()[0])
+        with cell.Writer(own, "/written") as writer:  # it exits at the first refusal
+            writer.line(0)
+            own.replace(own.followers()[0])
+            writer.line(len(writer.lines()) + 100)
         self.assert_serves(own)
+
+    def test_a_spare_that_was_restarted_before_the_data_grew(self):
+        own = self.old_cell(3, 8)
+        own.wait_agree()
+        own.kill_all()
+        own.start()
+        own.wait_agree()
+        own.ok("level", "raise")
+        spare = own.add()
+        spare.stop()
+        own.start()
+        self.assertEqual(self.fill(own, 4, prefix="/more").returncode, 0)
+        own.wait_agree()
+        own.ok("member", "promote", str(spare.id), str(own.add().id))
+        self.assert_serves(own)
+
+    def test_a_voter_that_is_behind_at_its_upgrade(self):
+        own = self.old_cell(3, 1)
+        (late := own.followers()[0]).stop()
+        self.assertEqual(self.fill(own, 7, prefix="/more").returncode, 0)
+        own.start()
+        cell.until(lambda: "warning limit" in late.said(), 20, "it takes the larger limit")
+        cell.until(lambda: own.json("status")["state_bytes_max"] == OLD_LIMIT, 20, "the leader knows it")
+
+    def test_a_spare_does_not_keep_the_limit_of_deleted_data(self):
+        own = self.enterContext(cell.Cell(1))
+        large = own.add()
+        own.program = self.small(cell.COORDD)
+        spare = own.add()
+        self.assertEqual(self.fill(own, 12, prefix="/peak/").returncode, 0)
+        own.wait_agree()
+        own.ok("rm", "-r", "/peak")
+        own.ok("member", "promote", str(large.id), str(spare.id))
+        cell.until(lambda: own.json("status")["state_bytes_max"] == LIMIT, 20, "the cell has today's limit")
 
     def test_data_just_above_the_limit_after_the_level_has_risen(self):
         own = self.old_cell(1, 9.5)
