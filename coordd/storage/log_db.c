@@ -410,6 +410,14 @@ enum store_result store_read(struct store *s, uint64_t first, uint64_t last, uin
     return r;
 }
 
+/* A WAL never shrinks, so it is kept short while it could only grow into the reserve. */
+static bool is_wal_due(const struct store *s)
+{
+    return !s->database.moved &&
+           (s->database.wal_frames >= s->checkpoint_frames ||
+            (s->database.wal_frames >= STORE_CHECKPOINT_FRAMES && !reserve_is_whole(s->reserve)));
+}
+
 enum store_result store_maintain(struct store *s)
 {
     enum store_result r;
@@ -417,8 +425,7 @@ enum store_result store_maintain(struct store *s)
     if (s->database.failed)
         return refuse_failed(s);
     /* On a full disk what was cut gives way at once. */
-    if ((s->database.moved || s->database.wal_frames < s->checkpoint_frames) &&
-        (s->trimmed == s->floor || !reserve_is_low(s->reserve)))
+    if (!is_wal_due(s) && (s->trimmed == s->floor || !reserve_is_low(s->reserve)))
         return STORE_OK;
     do {
         r = upkeep(s);

@@ -226,6 +226,11 @@ int reserve_problem(struct reserve *r)
     return problem;
 }
 
+static uint64_t only_for_log(const struct reserve *r)
+{
+    return piece_of(r) * (RESERVE_PIECES - RESERVE_PIECES_LENT_AGAIN);
+}
+
 bool reserve_give(struct reserve *r, enum reserve_user to)
 {
     bool given = false;
@@ -234,7 +239,7 @@ bool reserve_give(struct reserve *r, enum reserve_user to)
         return false;
     lock(r);
     uint64_t piece = piece_of(r);
-    uint64_t left = to == RESERVE_LOG ? 0 : piece * (RESERVE_PIECES - RESERVE_PIECES_LENT_AGAIN);
+    uint64_t left = to == RESERVE_LOG ? 0 : only_for_log(r);
     if (r->has > left)
         given = shorten(r, r->has > left + piece ? r->has - piece : left);
     unlock(r);
@@ -248,7 +253,8 @@ bool reserve_lend(struct reserve *r, uint32_t pieces)
     if (r == NULL)
         return false;
     lock(r);
-    uint64_t left = r->bytes - pieces * piece_of(r), had = r->has;
+    uint64_t had = r->has, unused = had + r->lent, wanted = pieces * piece_of(r);
+    uint64_t left = unused > wanted + only_for_log(r) ? unused - wanted : only_for_log(r);
     if (r->has > left && shorten(r, left)) {
         r->lent += had - left;
         lent = true;

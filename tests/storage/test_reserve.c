@@ -285,6 +285,54 @@ static void test_reserve__a_checkpoint_borrows_when_the_disk_is_full(void)
     fixture_remove(&f);
 }
 
+/* Only a checkpoint lets the log stop growing. */
+static void test_reserve__a_checkpoint_borrows_from_what_the_log_has_left(void)
+{
+    static const struct {
+        uint64_t before, while_lent; /* pieces */
+    } cases[] = {{15, 7}, {8, 3}, {4, 3}, {3, 3}, {1, 1}};
+    struct fixture f;
+
+    start(&f);
+    struct reserve *r = reserve_open(f.directory, BYTES);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        while (fixture_size(&f, RESERVE_FILE) > cases[i].before * PIECE)
+            CHECK(reserve_give(r, RESERVE_LOG));
+        CU_ASSERT_EQUAL(reserve_lend(r, RESERVE_PIECES_LENT),
+                        cases[i].while_lent < cases[i].before);
+        CU_ASSERT_FALSE(reserve_lend(r, RESERVE_PIECES_LENT));
+        CU_ASSERT_EQUAL(fixture_size(&f, RESERVE_FILE), cases[i].while_lent * PIECE);
+        reserve_given_back(r);
+    }
+    reserve_close(r);
+    fixture_remove(&f);
+}
+
+static uint64_t wal_mib_after_commits(bool uses_reserve)
+{
+    struct fixture f;
+
+    start(&f);
+    f.options.checkpoint_frames = 1000;
+    struct store *s = fixture_start(&f);
+    if (uses_reserve)
+        CHECK(reserve_give(store_reserve(s), RESERVE_LOG));
+    for (uint64_t slot = 1; slot <= 50; slot++) {
+        CU_ASSERT_EQUAL(fixture_commit(s, slot, 100000), STORE_OK);
+        CU_ASSERT_EQUAL(store_maintain(s), STORE_OK);
+    }
+    uint64_t bytes = fixture_size(&f, "log.db-wal");
+    store_close(s);
+    fixture_remove(&f);
+    return bytes / MIB;
+}
+
+static void test_reserve__the_wal_stays_short_while_it_is_in_use(void)
+{
+    CU_ASSERT_TRUE(wal_mib_after_commits(false) >= 3);
+    CU_ASSERT_TRUE(wal_mib_after_commits(true) < 2);
+}
+
 /* At any write: it is lost as a whole, and takes no more of the disk than before. */
 static void test_reserve__a_lost_checkpoint_leaves_the_file_as_long_as_it_was(void)
 {
@@ -377,6 +425,8 @@ int main(int argc, char **argv)
         TEST(test_reserve__by_default_it_fits_the_file_system),
         TEST(test_reserve__a_copy_with_holes_is_filled),
         TEST(test_reserve__a_checkpoint_borrows_when_the_disk_is_full),
+        TEST(test_reserve__a_checkpoint_borrows_from_what_the_log_has_left),
+        TEST(test_reserve__the_wal_stays_short_while_it_is_in_use),
         TEST(test_reserve__a_lost_checkpoint_leaves_the_file_as_long_as_it_was),
         TEST(test_reserve__records_wait_to_be_sorted_only_with_space_and_memory),
     };
