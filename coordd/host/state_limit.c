@@ -90,23 +90,32 @@ static void keep_larger_limit(struct state_limit *l, const struct serve_config *
     l->is_settled = true;
 }
 
+static bool votes(const struct engine *engine)
+{
+    const struct cell_member *self = cell_find(engine_members(engine), engine->config->self);
+    return self != NULL && self->role == MEMBER_VOTER;
+}
+
+/* At a promotion the leader counts the limit that was last reported. So a member reports the
+ * larger one while it may need it, and decides when it votes. */
+static void set_provisional_limit(const struct state_limit *l, struct engine *engine, bool is_lost)
+{
+    bool may_need = is_lost || size_of(engine) > l->usual_bytes / 2;
+    set_limit(engine, may_need ? l->larger_bytes : l->usual_bytes);
+}
+
 void state_limit_round(struct state_limit *l, const struct serve_config *set, struct engine *engine)
 {
     if (l->is_settled)
         return;
     struct replica_view view;
     engine_view(engine, clock_now_ns(), &view);
-    const struct cell_config *list = engine_members(engine);
-    const struct cell_member *self = cell_find(list, engine->config->self);
-    if (self == NULL || self->role != MEMBER_VOTER) {
-        /* At a promotion the leader counts the limit that was last reported. So a member reports
-         * the larger one while it may need it, and decides when it votes. */
+    if (!votes(engine)) {
         l->is_new = true;
-        bool may_need = view.lost || view.state_bytes > l->usual_bytes / 2;
-        set_limit(engine, may_need ? l->larger_bytes : l->usual_bytes);
+        set_provisional_limit(l, engine, view.lost);
         return;
     }
-    if (view.applied <= list->voters_slot)
+    if (view.applied <= engine_members(engine)->voters_slot)
         return;
     if (needs_larger_limit(l, engine)) {
         keep_larger_limit(l, set, engine);
@@ -126,6 +135,8 @@ int state_limit_check(struct state_limit *l, const struct serve_config *set, str
     l->is_settled = set->state_bytes_max != STATE_BYTES_AUTO || l->larger_bytes <= l->usual_bytes;
     if (!l->is_settled && (access(mark_of(set).path, F_OK) == 0 || needs_larger_limit(l, engine)))
         keep_larger_limit(l, set, engine);
+    if (!l->is_settled && !votes(engine))
+        set_provisional_limit(l, engine, false);
     uint64_t limit = engine->config->state_bytes_max, bytes = size_of(engine);
     if (limit == 0 || bytes < limit)
         return COORDD_EXIT_OK;

@@ -56,7 +56,7 @@ class SmallMachines(unittest.TestCase):
             writer.line(len(writer.lines()) + 100)
         self.assert_serves(own)
 
-    def test_a_spare_that_was_restarted_before_the_data_grew(self):
+    def test_a_spare_that_was_restarted_before_and_after_the_data_grew(self):
         own = self.old_cell(3, 8)
         own.wait_agree()
         own.kill_all()
@@ -68,6 +68,10 @@ class SmallMachines(unittest.TestCase):
         own.start()
         self.assertEqual(self.fill(own, 4, prefix="/more").returncode, 0)
         own.wait_agree()
+        spare.stop()
+        own.start()
+        own.wait_agree()
+        self.assertNotIn("error limit", spare.said())
         own.ok("member", "promote", str(spare.id), str(own.add().id))
         self.assert_serves(own)
 
