@@ -410,7 +410,7 @@ enum store_result store_read(struct store *s, uint64_t first, uint64_t last, uin
     return r;
 }
 
-/* A WAL never shrinks, so it is kept short while it could only grow into the reserve. */
+/* The log's WAL never shrinks, so it is kept short while it could only grow into the reserve. */
 static bool is_wal_due(const struct store *s)
 {
     return !s->database.moved &&

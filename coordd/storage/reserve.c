@@ -116,12 +116,13 @@ static void give_up(struct reserve *r, int problem)
 }
 
 /* Room for as much as two pieces stays free: what was just got back is not to be given
- * away at once. */
+ * away at once. What is lent stays free too. */
 static void grow(struct reserve *r)
 {
     uint64_t piece = piece_of(r);
 
-    while (r->problem == 0 && r->has + r->lent < r->bytes && free_on_disk(r) >= 3 * piece) {
+    while (r->problem == 0 && r->has + r->lent < r->bytes &&
+           free_on_disk(r) >= r->lent + 3 * piece) {
         uint64_t more = least(r->bytes - r->lent - r->has, piece);
         int problem = allocate(r->fd, r->has, more);
 

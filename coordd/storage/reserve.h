@@ -54,8 +54,8 @@ enum reserve_user { RESERVE_LOG, RESERVE_OTHERS };
 
 /* Something found no space: gives a piece. False if there is none for it. */
 bool reserve_give(struct reserve *r, enum reserve_user to);
-/* Lends that many pieces in all, or as many as there are; none is taken back before
- * reserve_given_back. False if it is lent so many already. */
+/* Lends that many pieces in all, or all but the log's own; none is taken back before
+ * reserve_given_back. False if it lent nothing more. */
 bool reserve_lend(struct reserve *r, uint32_t pieces);
 void reserve_given_back(struct reserve *r);
 /* Takes back what it can, and leaves some space free. */

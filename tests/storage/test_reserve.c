@@ -301,7 +301,10 @@ static void test_reserve__a_checkpoint_borrows_from_what_the_log_has_left(void)
         CU_ASSERT_EQUAL(reserve_lend(r, RESERVE_PIECES_LENT),
                         cases[i].while_lent < cases[i].before);
         CU_ASSERT_FALSE(reserve_lend(r, RESERVE_PIECES_LENT));
+        fs_free = (cases[i].before - cases[i].while_lent) * PIECE;
+        reserve_restore(r); /* only the loan is free */
         CU_ASSERT_EQUAL(fixture_size(&f, RESERVE_FILE), cases[i].while_lent * PIECE);
+        fs_free = fs_bytes;
         reserve_given_back(r);
     }
     reserve_close(r);

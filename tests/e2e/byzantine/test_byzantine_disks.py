@@ -57,8 +57,8 @@ class FullDisks(unittest.TestCase):
         cell.until(lambda: not self.cell.put("/small", "1"), 60, "a write is refused")
         for _ in range(40):
             self.assertFalse(self.cell.put("/large", VALUE))
-        for server in self.cell.servers:
-            self.assertGreater(os.path.getsize(os.path.join(server.directory, "reserve")), 0)
+        reserves = [os.path.join(server.directory, "reserve") for server in self.cell.servers]
+        cell.until(lambda: all(map(os.path.getsize, reserves)), 20, "each server has a part of its reserve")
         self.cell.ok("--deadline", "60s", "rm", "/ready")
         for server in self.cell.servers:
             os.unlink(os.path.join(server.directory, "foreign"))
