@@ -33,6 +33,20 @@ class Commands(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "purpose"):
             self.verify(self.certs.user("alice") / "cert.pem", "-purpose", "sslserver")
 
+    def test_one_command_renews_all_members_but_the_revoked(self) -> None:
+        def certificates():
+            return {path.parent.name: path.read_bytes() for path in self.dir.glob("*/cert.pem")}
+        self.certs.ok("member", "3")
+        self.certs.user("alice")
+        self.certs.ok("revoke", "member-2")
+        before = certificates()
+        for words in (), ("alice", "--all-members"), ("--all-members", "--new-key"):
+            self.assertEqual(self.certs.run("renew", *words)[0], 2)
+        self.assertEqual(certificates(), before)
+        self.assertIn("member-2 is revoked", self.certs.ok("renew", "--all-members"))
+        self.assertEqual({name for name, text in certificates().items() if text != before[name]}, {"member-1", "member-3"})
+        self.verify(self.dir / "member-3/cert.pem", "-purpose", "sslserver", "-verify_hostname", "coord-member-3")
+
     def test_each_name_has_a_private_folder(self) -> None:
         for name in "shop/web", "shop", "ca/x", "spiffe://a.org/b,DNS:c", "n" * 255:
             folder = self.certs.user(name)

@@ -37,6 +37,10 @@ static const struct option_row option_new_key = {
     .name = "new-key",
     .kind = OPTION_SWITCH,
     .help = "for the machine that replaces a member of a Byzantine cell"};
+static const struct option_row option_all_members = {
+    .name = "all-members",
+    .kind = OPTION_SWITCH,
+    .help = "in place of NAME: each member in DIR that is not revoked"};
 static const struct option_row option_old_keys = {
     .name = "old-keys",
     .kind = OPTION_SWITCH,
@@ -236,6 +240,28 @@ static int renew(struct job *j)
     return code;
 }
 
+/* A revoked member stays out: a renewal would admit it again. */
+static int renew_members(struct job *j)
+{
+    int code = EXIT_DONE, for_damage = EXIT_DONE;
+    for (size_t i = 0; code == EXIT_DONE && i < j->store.count; i++) {
+        const struct cert_entry *e = &j->store.entries[i];
+        char name[MEMBER_NAME_BYTES];
+        if (e->damage != NULL)
+            for_damage = complain(EXIT_REFUSED, "not renewed: %s", e->damage);
+        snprintf(name, sizeof name, "member-%" PRIu32, e->info.member);
+        if (e->info.member == 0 || cert_store_find(&j->store, name) != e)
+            continue;
+        if (e->info.revoked)
+            text_message("%s is revoked, and was not renewed", name);
+        else
+            code = issue(j, name, option_number(j->a, &option_days));
+    }
+    if (code == EXIT_DONE && j->table.count == 0)
+        return complain(EXIT_REFUSED, "%s has no member's folder to renew", j->store.dir);
+    return code != EXIT_DONE ? code : for_damage;
+}
+
 static int revoke_all(struct job *j)
 {
     uint32_t count;
@@ -376,7 +402,13 @@ static int certs_sign(struct cell *cell, const struct arguments *a)
 
 static int certs_renew(struct cell *cell, const struct arguments *a)
 {
-    return run(cell, a, renew);
+    bool has_name = a->operands_count > 1;
+    if (!option_is_set(a, &option_all_members))
+        return has_name ? run(cell, a, renew)
+                        : complain(EXIT_USAGE, "cert renew: NAME or --all-members is missing");
+    if (has_name || option_is_set(a, &option_new_key))
+        return complain(EXIT_USAGE, "cert renew: --all-members takes no NAME and no --new-key");
+    return run(cell, a, renew_members);
 }
 
 static int certs_revoke(struct cell *cell, const struct arguments *a)
@@ -443,10 +475,10 @@ static const struct command rows[] = {
                 "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
                 "again, with a warning. A member of a Byzantine cell keeps its key.\n",
      .example = "cert renew certs member-1",
-     .form = {.operands = "DIR NAME",
-              .operands_min = 2,
+     .form = {.operands = "DIR [NAME]",
+              .operands_min = 1,
               .operands_max = 2,
-              .options = {&option_new_key, &option_days}},
+              .options = {&option_all_members, &option_new_key, &option_days}},
      .is_local = true,
      .run = certs_renew},
     {.name = "cert revoke",
