@@ -27,6 +27,7 @@ add_library(coordctl_parts STATIC
     commands/cell/gateway.c
     commands/cell/doctor.c
     commands/cell/found.c
+    commands/cell/ready.c
     commands/cell/status.c
     commands/cell/step_down.c
     commands/cell/top.c

@@ -25,6 +25,7 @@
     X(topic_session_kill) \
     X(topic_status) \
     X(topic_doctor) \
+    X(topic_ready) \
     X(topic_top) \
     X(topic_console) \
     X(topic_gateway) \
