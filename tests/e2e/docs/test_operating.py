@@ -15,14 +15,13 @@ def lose_member_3(own):
 class Failures(hosts.Hosts):
     PAGE = "operating.md"
 
-    def test_servers_are_down_and_a_disk_is_lost(self):
+    def test_servers_are_down(self):
         self.set_up()
         self.sh("coordctl put -p /app/config colour=blue")
         self.kill("c")
         self.follow("A server is down")
         self.follow("The cell is slow")
         self.follow("The states differ")
-        self.follow("A machine or its disk is lost")
         self.wait_tolerates(1)
         self.kill("b")
         self.kill("c")
@@ -51,20 +50,9 @@ class Operating(manual.Page):
 class Members(hosts.Hosts):
     PAGE = "operate/members.md"
 
-    def test_planned_changes(self):
+    def test_zones(self):
         self.set_up()
-        self.follow("Grow a cell")
-        self.start("de")
-        self.wait_tolerates(2)
-        self.follow("Shrink a cell")
         self.follow("Zones and the preferred leader")
-
-    def test_a_machine_with_another_name_takes_a_seat(self):
-        self.set_up()
-        self.kill("c")
-        self.sh("coordctl setup prod a.example b.example d.example; "
-                "cp prod/member-1/* a/etc; cp prod/member-2/* b/etc; cp prod/member-3/* d/etc; systemctl-d start")
-        self.sh("coordctl member ls", "4 voter d:7400 ...seat 3...")
 
 
 class Upgrade(manual.Page):

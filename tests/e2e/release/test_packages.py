@@ -77,7 +77,7 @@ class Packages(manual.Page):
                  for heading, found in manual.steps_by_heading("operate/setup.md").items()}
         self.admin.run(steps["On five machines"])
         for number, server in self.servers.items():
-            shutil.copytree(self.admin.path(f"/srv/prod/member-{number}"), server.path("/srv/coord"))
+            shutil.copytree(self.admin.path(f"/srv/prod/member-{number}"), server.path(f"/srv/member-{number}"))
             server.run("HOME=/srv\n" + steps["Start each server"])
         self.admin.run(steps["Found the cell"])
         self.exports = "export COORD_TLS=prod/admin COORD_ENDPOINTS=" + ",".join(f"{host}.example:7400" for host in "abcde")
@@ -161,14 +161,15 @@ class Packages(manual.Page):
         must(["sed", "-i", r"s/^Version: .*/&+1/", unpacked / "DEBIAN/control"])
         must(["sed", "-i", "1i# changed", unpacked / "etc/coord/coordd.conf"])
         must(["dpkg-deb", "--build", "-Znone", unpacked, new])
+        install = manual.blocks("operate/routine.md", "Upgrade")[0].text.split("ssh $host.example ")[1].splitlines()[0]
         with_session = "lock --ttl 30s /held -- sh -c 'echo held; until [ -e done ]; do sleep 0.2; done'"
         with cell.Running(self.admin.shell(f"{self.exports}\ncoordctl {with_session}"),
                           env=containers.ENVIRONMENT) as holder:
             holder.line()
             for server in self.servers.values():
-                shutil.copy(new, server.path(f"/srv/{old.name}"))
+                shutil.copy(new, server.path("/srv/coordd.deb"))
                 before = self.pid(server)
-                server.run(self.documented("Upgrade", "sh"))
+                server.run(install)
                 self.assertNotIn(self.pid(server), (before, "0"))
                 self.assertRegex(server.run("dpkg-query -W coordd"), r"\+1$")
                 self.all_serve()

@@ -1,4 +1,4 @@
-"""The machines of docs/operate/setup.md as folders, with stand-ins for apt-get, scp and systemctl."""
+"""The machines of docs/operate/setup.md as folders, with stand-ins for apt-get, scp, ssh and systemctl."""
 
 import contextlib
 import os
@@ -9,31 +9,44 @@ from unittest import mock
 from support import cell, manual
 
 SYSTEMCTL = """
-if [ "$1" = stop ]; then
-    kill "$(cat pid)" && rm pid && exec flock log true
-fi
+case $1 in stop | disable | restart)
+    [ ! -e pid ] || { kill "$(cat pid)" 2>/dev/null; rm pid; flock log true; }
+    [ "$1" = restart ] || exit 0
+esac
 exec >>log 2>&1
 flock 1
 setsid coordd serve --dir "$PWD/data" --config "$PWD/etc/coordd.conf" --tls-dir "$PWD/etc" --backup-dir "$PWD/backups" \\
     --metrics-listen "127.0.0.1:$PORT" --wal-mib 1 --reserve-mib 0 &
 echo $! >pid
 """
+# A host is given as NAME.example, or as the address that stands for that name.
 SCP = """
 [ "$1" != -r ] || shift
-case $2 in *:/etc/coord) to=etc ;; *) to=${2#*:} ;; esac
-cp -r "$1" "${2%%.*}/$to"
+cp -r "$1" "machines/${2%:*}/${2##*:}"
+"""
+SSH = """
+cd -P "machines/$1" || exit 255
+shift
+HOME=$PWD exec sh -c "$(echo "$*" | sed "s,/etc/coord,$PWD/etc,g; s,/var/lib/coord,$PWD/data,g; s,systemctl,systemctl-${PWD##*/},g")"
+"""
+APT_GET = """
+case $* in *./coordd.deb) [ ! -e pid ] || exec "systemctl-${PWD##*/}" restart ;; esac
 """
 
 
 class Hosts(manual.Page):
     def setUp(self) -> None:
         super().setUp()
-        self.program("apt-get", "")
-        self.program("scp", SCP)
+        for name, script in ("apt-get", APT_GET), ("scp", SCP), ("ssh", SSH):
+            self.program(name, script)
+        (self.folder / "coordd_1.deb").touch()
+        (self.folder / "machines").mkdir()
         self.names["-g coord "] = ""
-        for host in "abcde":
+        for host in "abcdef":
             port, root = cell.free_ports(2), self.folder / host
             (root / "etc").mkdir(parents=True)
+            for name in f"{host}.example", f"127.0.0.1:{port}":
+                (self.folder / "machines" / name).symlink_to(root)
             self.program(f"systemctl-{host}", f"cd {root}\nPORT={port + 1}{SYSTEMCTL}")
             self.names |= dict.fromkeys((f"{host}.example", f"{host}.example:7400", f"{host}:7400"), f"127.0.0.1:{port}")
             self.names |= {f"on {host}.example": "on 127.0.0.1", f"{host} systemctl": f"systemctl-{host}", f"{host} ~": str(root),
@@ -59,7 +72,8 @@ class Hosts(manual.Page):
 
     def start(self, hosts: str) -> None:
         for host in hosts:
-            shutil.copytree(self.folder / f"prod/member-{'abcde'.index(host) + 1}", self.folder / host / "coord")
+            name = f"member-{'abcde'.index(host) + 1}"
+            shutil.copytree(self.folder / "prod" / name, self.folder / host / name)
         self.on_each(hosts, manual.blocks("operate/setup.md", "Start each server")[0].text)
 
     def set_up(self, hosts: str = "abc") -> None:

@@ -99,6 +99,7 @@ class Page(unittest.TestCase):
 
     def _real(self, text, machine):
         names = {key.removeprefix(machine + " "): value for key, value in self.names.items()}
+        names = {key: value for key, value in names.items() if not re.match("[a-g] ", key)}  # of other machines
         pattern = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
         return re.sub(pattern, lambda found: names[found[0]], text) if names else text
 
