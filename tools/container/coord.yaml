@@ -128,7 +128,7 @@ spec:
               app.kubernetes.io/instance: "coord"
       containers:
         - name: coordd
-          image: "coord:0.5.0"
+          image: "coord:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [coordd, serve, --dir, /var/lib/coord/data, --config, /etc/coord/coordd.conf]
           env:  # for `kubectl exec`

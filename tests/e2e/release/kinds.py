@@ -1,4 +1,4 @@
-"""What make.py and test_release_kinds.py share about the kinds of cell that releases 0.3 and 0.4 added."""
+"""What make.py and test_release_kinds.py share about the kinds of cell that releases 0.3 to 0.5 added."""
 
 import contextlib
 import json
@@ -20,6 +20,25 @@ def several():
 
 def seats():
     return memory_cell.DiskCell(3, port=release.STORED_PORTS["seats"].start)
+
+
+class SetUp(memory_cell.MemoryCell):
+    """Three servers with the folders of `coordctl setup`, which are in `prod` beside their directories."""
+
+    def __init__(self):
+        super().__init__(3, ("--wal-mib", "1", "--reserve-mib", "0"), port=release.STORED_PORTS["setup"].start)
+        self.prod = f"{self.top}/prod"
+
+    def write_folders(self, *options):
+        return self.ok("setup", self.prod, *options, *(server.address for server in self.servers))
+
+    def arguments(self, seat):
+        folder = f"{self.prod}/member-{seat}"
+        return ("--config", f"{folder}/coordd.conf", "--tls-dir", folder, "--backup-dir", f"{self.top}/backups-{seat}",
+                "--metrics-listen", f"127.0.0.1:{cell.free_ports(1)}", *self.options)
+
+    def environment(self):
+        return {**super().environment(), "COORD_TLS": f"{self.prod}/admin"}
 
 
 def claim(own, clients):

@@ -8,6 +8,7 @@ release left behind stays what it is.
     several/, memory/, byzantine/     from 0.3 on: two cells of one process, the second with a ZooKeeper
                  tree; the backup folder of a memory cell; a Byzantine cell with its backup
     seats/       from 0.4 on: seats on disk with a transient lock, a semaphore and SASL ACLs
+    setup/       from 0.5 on: the folders of `coordctl setup`, and the members that ran with them
 
     tests/e2e/release/make.py VERSION"""
 
@@ -170,6 +171,21 @@ def make_seats(folder: str) -> None:
         kinds.store(folder, told, members=own)
 
 
+def make_setup(folder: str) -> None:
+    with contextlib.closing(kinds.SetUp()) as own:
+        own.write_folders("--name", "prod")
+        own.boot(*own.servers)
+        member = f"--tls-dir={own.prod}/member-1"
+        own.ok(member, "found", "--no-wait", "--deadline", "20s")
+        own.ok(member, "acl", "set", "/", "admin=admin")
+        fill(own)
+        told = {"seats": list(own.wait_seated().items()), **kinds.read_cell(own)}
+        own.wait_agree()
+        own.kill_all()
+        kinds.store(folder, told, members=own)
+        shutil.copytree(own.prod, folder + "/members/prod")
+
+
 def main(version: str) -> None:
     old, = (known for known in release.ALL if known.version == version)
     old.build()
@@ -189,6 +205,8 @@ def main(version: str) -> None:
             make_byzantine(top + "/byzantine", old)
         if old.level >= 5:
             make_seats(top + "/seats")
+        if old.level >= 6:
+            make_setup(top + "/setup")
         with tarfile.open(old.stored, "x:xz") as archive:
             for name in sorted(os.listdir(top)):
                 archive.add(os.path.join(top, name), name)

@@ -161,6 +161,10 @@ class Format5(Format3):
     OLD, FORMAT = release.V0_4, 5
 
 
+class Format6(Format3):
+    OLD, FORMAT = release.V0_5, 6
+
+
 class Files(AsBefore):
     """The backup, the export and the certificates that a release made."""
     OLD = release.V0_2
@@ -217,6 +221,10 @@ class FilesOf03(Files):
 
 class FilesOf04(Files):
     OLD = release.V0_4
+
+
+class FilesOf05(Files):
+    OLD = release.V0_5
 
 
 class Upgrade:
@@ -375,6 +383,10 @@ class SecuredUpgradeFrom03(SecuredUpgradeFrom02):
 
 class SecuredUpgradeFrom04(SecuredUpgradeFrom02):
     OLD = release.V0_4
+
+
+class SecuredUpgradeFrom05(SecuredUpgradeFrom02):
+    OLD = release.V0_5
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """All that a release declared is still declared alike: Python signatures with their defaults, exit codes,
-RPCs, hashed error texts, chart values and build presets. No old test needs to have used it."""
+RPCs, HTTP routes, hashed error texts, chart values and build presets. No old test needs to have used it."""
 
+import functools
 import json
+import operator
 import os
 import pathlib
 import re
@@ -14,6 +16,8 @@ import yaml
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 from support import cell, package, release
+
+ANNOTATIONS = {"description", "summary", "example", "examples", "default", "additionalProperties", "required"}
 
 # Prints a line for each public name, base class, constant and parameter.
 DESCRIBE = """
@@ -63,6 +67,27 @@ def rpcs(tree):
             yield from ((service.name, str(method)) for service in proto.service for method in service.method)
 
 
+def routes(tree):
+    """Each parameter, status and field of the gateway's OpenAPI file. References are followed, because users never see their names."""
+    spec = json.loads((tree / "tools/gateway/openapi.json").read_text())
+
+    def leaves(name, part):
+        if isinstance(part, dict) and "$ref" in part:
+            part = functools.reduce(operator.getitem, part["$ref"].split("/")[1:], spec)
+        if isinstance(part, list):
+            for item in part:
+                yield from leaves(name, item)
+        elif isinstance(part, dict):
+            name += f" {part['in']}:{part['name']}" if "in" in part else ""
+            yield name
+            for key, inner in part.items():
+                if name.endswith(".properties") or key not in ANNOTATIONS:
+                    yield from leaves(f"{name}.{key}", inner)
+        elif name.endswith((".type", ".enum")):
+            yield f"{name} = {part}"
+    return [leaf for path, route in spec["paths"].items() for leaf in leaves(path, route)]
+
+
 def chart_values(tree):
     def leaves(name, value):
         if isinstance(value, dict) and value:
@@ -106,11 +131,14 @@ class Declarations(unittest.TestCase):
     def test_rpcs(self):
         self.compare(rpcs, *release.ALL)
 
+    def test_routes_of_the_gateway(self):
+        self.compare(routes, release.LAST)
+
     def test_error_texts_of_the_state_machine(self):
         self.compare(state_texts, release.LAST)
 
     def test_chart_values(self):
-        self.compare(chart_values, release.LAST)
+        self.compare(chart_values, release.V0_4, release.LAST)
 
     def test_build_presets(self):
         self.compare(presets, release.V0_3, release.LAST)

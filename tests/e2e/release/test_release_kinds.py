@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What releases 0.3 and 0.4 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
+"""What releases 0.3 to 0.5 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
 whole, and their relays and Python programs work beside this release."""
 
 import contextlib
@@ -106,6 +106,22 @@ class StoredOf04(Stored):
                 self.assertRaises(jute.Refused, bob.get, "/anns")
 
 
+class StoredOf05(StoredOf04):
+    OLD = release.V0_5
+
+    def test_the_folders_of_setup_serve_also_after_it_is_repeated(self):
+        before = self.unpack("setup")
+        self.reserve("setup")
+        own = kinds.SetUp()
+        shutil.copytree(self.folder / "members", own.top, dirs_exist_ok=True)
+        with own:
+            self.assertEqual(own.wait_seated(), dict(before["seats"]))
+            self.assert_goes_on(own, before)
+            own.write_folders()
+            own.reboot(own.server(3))
+            self.assert_goes_on(own, before)
+
+
 class Programs(unittest.TestCase):
     OLD = release.V0_3
 
@@ -134,6 +150,10 @@ class Programs(unittest.TestCase):
 
 class ProgramsOf04(Programs):
     OLD = release.V0_4
+
+
+class ProgramsOf05(Programs):
+    OLD = release.V0_5
 
 
 if __name__ == "__main__":

@@ -156,6 +156,12 @@ lock --transient {}/order -- {coordctl} lock --try --transient {}/order -- true
 lock --limit 2 {}/permits -- {coordctl} lock {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
 rm -r {}
 """
+COMMANDS_0_5 = """
+setup {file}.prod --name prod a.example b.example c.example -o json
+setup {file}.prod a.example b.example c.example -o json
+setup {file}.prod b.example a.example c.example
+setup {file}.other a.example b.example
+"""
 FOLLOWING = ("watch --value / -o json", "watch -r / -o json", "leader --follow {} -o json",
              "lock {}/held -o json", "elect {}/led --value me -o json",
              "create --ephemeral --parents {}/here -o json")
@@ -313,6 +319,11 @@ class InterfacesOf04(InterfacesOf03):
     COUNTS = {"functions": 191, "commands": 66, "options": 58, "exit codes": 20}
 
 
+class InterfacesOf05(InterfacesOf03):
+    OLD = release.V0_5
+    COUNTS = {"functions": 196, "commands": 69, "options": 59, "exit codes": 20}
+
+
 class Programs:
     """Each of these is one of (servers, program): both old; then one or both new."""
 
@@ -359,7 +370,7 @@ class Programs:
                        .replace("{closed}", str(self.closed)).replace("{}", node))
             done = cell.run(["sh", "-c", f'exec "$COORDCTL" {command}'], 60, env=environment)
             if "-o json" in line and done.stdout:
-                said = shape(json.loads(done.stdout))
+                said = shape(json.loads(done.stdout.partition("\n")[0] if line.startswith("setup") else done.stdout))
             elif "-o raw" in line or "-- sh" in line:
                 said = re.sub(r"\d+", "N", done.stdout.replace(node, ""))
             else:
@@ -419,6 +430,10 @@ class ProgramsOf03(Programs, unittest.TestCase):
 
 class ProgramsOf04(ProgramsOf03):
     OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
+
+
+class ProgramsOf05(ProgramsOf03):
+    OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
 
 
 if __name__ == "__main__":

@@ -25,7 +25,7 @@ ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirnam
 # By format or kind: where the members of a stored cell expect each other.
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
                 "several": range(9481, 9484), "byzantine": range(9484, 9489), 5: range(9489, 9492),
-                "seats": range(9492, 9495)}
+                "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501)}
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
 
 
@@ -129,7 +129,8 @@ V0_1 = Release("0.1", "cda467d18e3db2bd08e8c7eed8da699c68093043", formats=(1,))
 V0_2 = Release("0.2", "b8d86c964071839c952fdf29f96cec5b900a08df", formats=(2, 3))
 V0_3 = Release("0.3", "18d98fdf159dc9216c71e2825d7877707635e611", formats=(4,))
 V0_4 = Release("0.4", "f604981dd4c85f0a268d9165fdbb1cc1f1e8c341", formats=(5,))
-ALL = (V0_1, V0_2, V0_3, V0_4)
+V0_5 = Release("0.5", "5fa2b9f1a0bf348ef43fca4d9b26835dbcdec30f", formats=(6,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5)
 LAST = ALL[-1]
 
 # Tests that need just one old program take the oldest.
