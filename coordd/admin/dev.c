@@ -148,6 +148,9 @@ static void say_plan(const struct dev_cell *c)
         say("\nzookeeper: 127.0.0.1:%u, tree /zk, log %s/zookeeper/log", c->zookeeper_port, c->dir);
     if (c->http_port != 0)
         say("\nhttp: http://127.0.0.1:%u, log %s/http/log", c->http_port, c->dir);
+    if (c->http_token[0] != '\0')
+        say("\nhttp token: %s, in %s/" DEV_TOKEN_FILE "; clients on other addresses need it",
+            c->http_token, c->dir);
     say("\n");
     for (uint32_t i = 0; i < c->processes_count; i++) {
         const struct dev_member *m = &c->members[i];

@@ -113,7 +113,7 @@ static const struct dev_front http_front = {.name = "HTTP gateway",
                                             .probe = "GET /readyz HTTP/1.0\r\n\r\n",
                                             .ready = "HTTP/1.1 200",
                                             .usual_port = 7470,
-                                            .only_loopback = true};
+                                            .needs_token = true};
 
 /* ---- the plan: DIR/cell ---- */
 
@@ -250,6 +250,29 @@ static int add_front(struct dev_cell *c, const struct dev_front *front, uint16_t
     return status;
 }
 
+/* A later start keeps the token, so that the clients' copies stay valid. */
+static int provide_token(struct dev_cell *c, const struct dev_member *gateway)
+{
+    char path[FILE_NAME_BYTES_MAX];
+    uint8_t secret[DEV_TOKEN_BYTES];
+    const ssize_t length = sizeof c->http_token - 1;
+    (void)snprintf(path, sizeof path, "%s/" DEV_TOKEN_FILE, c->dir);
+    (void)mkdir(gateway->dir, 0700); /* opening the file reports a failure */
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return complain_errno(path);
+    if (read(fd, c->http_token, (size_t)length) != length ||
+        !hex_decode(c->http_token, secret, sizeof secret)) {
+        random_fill(secret, sizeof secret);
+        hex_encode(secret, sizeof secret, c->http_token);
+    }
+    bool is_written =
+        pwrite(fd, c->http_token, (size_t)length, 0) == length && ftruncate(fd, length) == 0;
+    int status = is_written ? COORDD_EXIT_OK : complain_errno(path);
+    (void)close(fd);
+    return status;
+}
+
 /* ---- members that changed since the founding ---- */
 
 /* A directory that does not open is skipped; its server reports why. */
@@ -376,6 +399,8 @@ static int plan(struct dev_cell *c, const char *dir)
         status = add_front(c, &http_front, c->http_port);
     if (status == COORDD_EXIT_OK)
         status = dev_cell_check_ports(c);
+    if (status == COORDD_EXIT_OK && c->http_port != 0 && c->all_addresses)
+        status = provide_token(c, &c->members[c->processes_count - 1]);
     if (status != COORDD_EXIT_OK || found)
         return status;
     return write_plan(c, path);

@@ -14,6 +14,9 @@ enum {
     DEV_WORDS_MAX = 2 * CONFIG_CELLS_MAX + 32,
 };
 
+#define DEV_TOKEN_FILE "http/token" /* in the cell's directory */
+enum { DEV_TOKEN_BYTES = 16 };
+
 /* Of --cells. */
 struct dev_names {
     char list[CONFIG_CELLS_MAX][REPLICA_CELL_NAME_BYTES_MAX + 1];
@@ -51,6 +54,7 @@ struct dev_cell {
     char cells[SETTING_TEXT_BYTES_MAX];
     struct dev_names names;
     uint16_t zookeeper_port, http_port;
+    char http_token[2 * DEV_TOKEN_BYTES + 1]; /* empty unless the gateway is on all addresses */
     uint32_t members_count;
     uint32_t processes_count; /* in `members`: the fronts follow them */
     bool tls, memory, all_addresses;

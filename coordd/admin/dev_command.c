@@ -69,10 +69,7 @@ struct words dev_front_words(const struct dev_cell *c, const struct dev_member *
     (void)snprintf(text, sizeof text, "%.*s/%s", (int)(strrchr(c->executable, '/') - c->executable),
                    c->executable, m->front->program);
     add_option(&w, text, m->front->command);
-    if (m->front->only_loopback)
-        add_option(&w, "--listen", m->address);
-    else
-        add_listen(&w, c, m);
+    add_listen(&w, c, m);
     text[0] = '\0';
     for (uint32_t i = 0; i < c->members_count; i++)
         (void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s", i == 0 ? "" : ",",
@@ -81,7 +78,13 @@ struct words dev_front_words(const struct dev_cell *c, const struct dev_member *
     (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
     if (c->tls)
         add_option(&w, "--tls-dir", text);
-    w.list[w.count++] = check_strdup(m->front->flag);
+    if (m->front->needs_token && c->all_addresses) {
+        (void)snprintf(text, sizeof text, "%s/" DEV_TOKEN_FILE, c->dir);
+        add_option(&w, "--token-file", text);
+        add_option(&w, "--allow-remote", "--trust-loopback");
+    } else {
+        w.list[w.count++] = check_strdup(m->front->flag);
+    }
     return w;
 }
 

@@ -16,7 +16,7 @@ struct dev_front {
     const char *program, *command, *flag; /* the program is installed beside this one */
     const char *probe, *ready; /* a request, and how its answer begins once the front serves */
     uint16_t usual_port;
-    bool only_loopback;
+    bool needs_token; /* on all addresses; it then takes the place of the flag */
 };
 
 uint32_t dev_cells_count(const struct dev_cell *c);

@@ -150,7 +150,8 @@ static const char help_dev[] =
     "    --tls                  require TLS; makes DIR/certs and prints a COORD_TLS\n"
     "    --byzantine            five members that bear lying ones; implies --tls\n"
     "                           (the default DIR then ends in -byzantine)\n"
-    "    --http PORT            also run `coordctl gateway` on 127.0.0.1:PORT, no token\n"
+    "    --http PORT            also run `coordctl gateway` on 127.0.0.1:PORT, no token;\n"
+    "                           with --all-addresses, others need the printed token\n"
     "    --zookeeper PORT       also serve ZooKeeper's clients on 127.0.0.1:PORT, from\n"
     "                           the tree /zk (needs the program coord-zookeeper)\n";
 

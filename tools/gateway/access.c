@@ -5,6 +5,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <string.h>
 #include <strings.h>
 
@@ -16,7 +17,7 @@ enum { TOKEN_BYTES_MAX = 4096 };
 
 static char *token; /* owned; NULL if none is needed */
 static size_t token_length;
-static bool is_unix;
+static bool is_unix, trusts_loopback;
 
 static bool read_token(const char *file, struct problem *why)
 {
@@ -35,6 +36,7 @@ static bool read_token(const char *file, struct problem *why)
 bool access_configure(const struct listener *l, const struct access_options *o, struct problem *why)
 {
     is_unix = l->is_unix;
+    trusts_loopback = o->trust_loopback;
     if (l->is_remote && (o->token_file == NULL || !o->allow_remote))
         return problem_set(
             why, "--listen: an address other than loopback needs --token-file and --allow-remote");
@@ -64,6 +66,18 @@ static bool is_own_host(const char *host)
     snprintf(with_port, sizeof(with_port), "%s:80", host);
     return (address_parse(host, &address) || address_parse(with_port, &address)) &&
            address_is_loopback(&address);
+}
+
+static bool is_from_loopback(struct MHD_Connection *c)
+{
+    const void *from = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    if (is_unix)
+        return true;
+    if (((const struct sockaddr *)from)->sa_family == AF_INET)
+        return ntohl(((const struct sockaddr_in *)from)->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    const struct in6_addr *ip = &((const struct sockaddr_in6 *)from)->sin6_addr;
+    return IN6_IS_ADDR_LOOPBACK(ip) ||
+           (IN6_IS_ADDR_V4MAPPED(ip) && ip->s6_addr[12] == IN_LOOPBACKNET);
 }
 
 /* A page's images and scripts are fetched without an Origin. */
@@ -97,12 +111,15 @@ bool access_admits(struct exchange *x)
 {
     const char *authorization = web_header(x->connection, "Authorization");
     bool is_probe = strcmp(x->target, "/readyz") == 0 || strcmp(x->target, "/readyz/") == 0;
+    /* RFC 9112, 3.2.2: an absolute target overrides the header. */
+    const char *host = x->authority != NULL ? x->authority : web_header(x->connection, "Host");
+    bool is_trusted = trusts_loopback && is_from_loopback(x->connection) && is_own_host(host);
     if (is_from_page(x->connection))
         answer_error(x, COORD_ERR_PERMISSION, "Origin: the gateway serves no web page");
-    else if (token != NULL && !is_probe && !has_token(authorization))
+    else if (token != NULL && !is_probe && !is_trusted && !has_token(authorization))
         answer_refusal(x, MHD_HTTP_UNAUTHORIZED, COORD_ERR_PERMISSION,
                        "Authorization: must be 'Bearer' and the token of --token-file");
-    else if (token == NULL && !is_own_host(web_header(x->connection, "Host")))
+    else if (token == NULL && !is_own_host(host))
         answer_error(x, COORD_ERR_PERMISSION,
                      "Host: must be localhost or a loopback address, as the gateway has no token");
     else

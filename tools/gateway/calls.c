@@ -44,10 +44,15 @@ static void on_deadline(void *context)
 
 void calls_submit(struct cell_call *call)
 {
+    calls_submit_within(call, gateway.deadline_ms);
+}
+
+void calls_submit_within(struct cell_call *call, int64_t deadline_ms)
+{
     list_init(&call->link);
     list_append(&queue, &call->link);
     wakeup_init(&call->deadline, on_deadline, call);
-    wakeup_set(&call->deadline, loop_now_ms() + gateway.deadline_ms);
+    wakeup_set(&call->deadline, loop_now_ms() + deadline_ms);
 }
 
 void calls_done(void *context, const coord_result *r)

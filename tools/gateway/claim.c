@@ -9,12 +9,11 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "tools/common/text.h"
 #include "tools/gateway/gateway.h"
 
 enum {
-    ID_DIGITS = 32,
     FIRST_WAIT_MS_MAX = 1000, /* then a new claim is reported as waiting */
+    FIRST_WAIT_MS_ASYNC = 20, /* the same with `Prefer: respond-async` (RFC 7240, 4.1) */
     DELETE_WAIT_MS = 2000,    /* then the release goes on in the background */
     /* Opening a session doubles the cost of a brief lock. So the session of a claim that is
        released within BRIEF_MS waits SPARE_MS for the next claim. */
@@ -25,7 +24,8 @@ enum {
 
 struct claim {
     struct list link;
-    char id[ID_DIGITS + 1];
+    char id[CLAIM_ID_DIGITS + 1];
+    char *path; /* owned; for the log */
     int64_t ttl_ms, delay_ms;
     size_t reserved_bytes;    /* of the buffers, for its value */
     coord_session *session;   /* owned; NULL while it opens */
@@ -40,6 +40,7 @@ struct claim {
     int64_t expiry_ms;   /* without a further request, the claim is lost then */
     int64_t promised_ms; /* the end of the highest promise; 0 if none binds us */
     int64_t release_ms;  /* of a lost claim */
+    struct loss loss;
     bool is_lost, is_closing;
     bool was_brief;
     bool is_spare; /* the claim has ended, and only its session is left */
@@ -49,11 +50,11 @@ static struct list claims = {&claims, &claims}, spares = {&spares, &spares};
 
 static struct claim *find(const char *id)
 {
-    if (strlen(id) != ID_DIGITS)
+    if (strlen(id) != CLAIM_ID_DIGITS)
         return NULL;
     for (struct list *at = claims.next; at != &claims; at = at->next) {
         struct claim *c = container_of(at, struct claim, link);
-        if (web_secret_equals(c->id, id, ID_DIGITS))
+        if (web_secret_equals(c->id, id, CLAIM_ID_DIGITS))
             return c->is_closing ? NULL : c;
     }
     return NULL;
@@ -69,7 +70,7 @@ static enum claim_state state_of(const struct claim *c, int64_t lease_ms)
 }
 
 static void answer_state(struct exchange *x, const char *id, enum claim_state state,
-                         int64_t safe_ms, const char *sequencer)
+                         int64_t safe_ms, const char *sequencer, const struct loss *loss)
 {
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "id", id);
@@ -78,7 +79,18 @@ static void answer_state(struct exchange *x, const char *id, enum claim_state st
     unsigned status = state == CLAIM_HELD   ? MHD_HTTP_OK
                       : state == CLAIM_LOST ? MHD_HTTP_GONE
                                             : MHD_HTTP_ACCEPTED;
-    answer_json(x, status, grant_json(object, sequencer));
+    grant_json(object, sequencer);
+    if (state == CLAIM_LOST)
+        loss_add_json(loss, object);
+    answer_json(x, status, object);
+}
+
+static void answer_ended(struct exchange *x)
+{
+    const struct loss *loss = losses_find(x->request.id);
+    if (loss->reason == LOSS_UNKNOWN)
+        loss_log(loss, NULL);
+    answer_state(x, x->request.id, CLAIM_LOST, 0, NULL, loss);
 }
 
 /* The client counts from before the arrival, so a delay only shortens its belief. The eighth covers
@@ -109,7 +121,7 @@ static void answer(struct claim *c)
         c->expiry_ms = ms_max(x->arrival_ms + c->ttl_ms, now_ms + c->ttl_ms / 2);
     answer_state(x, c->id, state,
                  state == CLAIM_HELD ? promise(c, x->arrival_ms, now_ms + lease_ms) : 0,
-                 c->lock != NULL && !c->is_lost ? coord_lock_sequencer(c->lock) : NULL);
+                 c->lock != NULL && !c->is_lost ? coord_lock_sequencer(c->lock) : NULL, &c->loss);
 }
 
 static bool has_news(const struct claim *c)
@@ -132,6 +144,8 @@ static void on_closed(void *context, const coord_result *r)
     list_remove(&c->link);
     gateway.claims_count -= !c->is_spare;
     buffers_return(c->reserved_bytes);
+    free(c->loss.detail);
+    free(c->path);
     free(c);
 }
 
@@ -174,6 +188,7 @@ static void release(struct claim *c)
     coord_error error = COORD_ERR_NOT_HELD;
     c->lock = NULL;
     c->is_closing = true;
+    losses_remember(c->id, &c->loss);
     if (lock == NULL)
         coord_cancel(c->session, c);
     else if (c->election == NULL)
@@ -185,11 +200,25 @@ static void release(struct claim *c)
 }
 
 /* A claim that was never reported as held has nothing to wait for. */
-static void lose(struct claim *c, int64_t release_ms)
+static void lose(struct claim *c, enum loss_reason reason, int64_t release_ms)
 {
-    if (!c->is_lost)
-        c->release_ms = c->promised_ms != 0 ? release_ms : 0;
+    if (c->is_lost)
+        return;
     c->is_lost = true;
+    c->release_ms = c->promised_ms != 0 ? release_ms : 0;
+    c->loss.reason = reason;
+    loss_log(&c->loss, c->path);
+}
+
+static enum loss_reason reason_in_cell(const struct claim *c)
+{
+    bool has_ended = coord_session_state_now(c->session) == COORD_SESSION_EXPIRED;
+    return has_ended ? LOSS_SESSION_ENDED : LOSS_REVOKED;
+}
+
+static bool awaits_first_answer(const struct claim *c)
+{
+    return c->x != NULL && c->x->request.operation == OP_CLAIM;
 }
 
 /* May free the claim. */
@@ -197,10 +226,13 @@ static void advance(void *context)
 {
     struct claim *c = context;
     int64_t now_ms = loop_now_ms();
-    if (now_ms >= c->expiry_ms)
-        lose(c, c->expiry_ms + c->delay_ms); /* the cell delays no lock that is released */
+    /* Without the id, its client can neither renew nor release it. */
+    if (awaits_first_answer(c) && exchange_has_left(c->x))
+        lose(c, LOSS_ABANDONED, 0);
+    if (now_ms >= c->expiry_ms) /* the cell delays no lock that is released */
+        lose(c, LOSS_EXPIRED, c->expiry_ms + c->delay_ms);
     if (c->lock != NULL && coord_lock_lost(c->lock))
-        lose(c, c->promised_ms);
+        lose(c, reason_in_cell(c), c->promised_ms);
     if (c->x != NULL && (now_ms >= c->answer_ms || has_news(c)))
         answer(c);
     bool releases = c->is_lost && !c->is_closing && now_ms >= c->release_ms;
@@ -217,13 +249,15 @@ static void advance(void *context)
 /* The session ends with the claim, so nothing stays applied. */
 static void fail(struct claim *c, coord_error error, const char *text)
 {
-    if (c->x != NULL && c->x->request.operation == OP_CLAIM) {
-        answer_error(c->x, error == COORD_ERR_MAYBE_APPLIED ? COORD_ERR_UNAVAILABLE : error, text);
+    if (awaits_first_answer(c)) {
+        exchange_ignore_hangup(c->x);
+        holders_refuse(c->x, error, text);
         c->x = NULL;
+        lose(c, LOSS_ABANDONED, 0); /* nobody will ask, as nobody has the id */
     } else if (!c->is_lost) {
-        text_message("gateway: a waiting claim is lost: %s", text);
+        c->loss = (struct loss){.error = error, .detail = check_strdup(text)};
+        lose(c, error == COORD_ERR_EXPIRED ? LOSS_SESSION_ENDED : LOSS_REFUSED, 0);
     }
-    lose(c, 0);
 }
 
 static void on_acquired(void *context, const coord_result *r)
@@ -237,6 +271,15 @@ static void on_acquired(void *context, const coord_result *r)
     advance(c);
 }
 
+/* A client that may give up wants its id soon, because it needs the id to leave the queue. */
+static int64_t first_wait_ms(const struct claim *c)
+{
+    const char *wishes = web_header(c->x->connection, "Prefer");
+    if (wishes != NULL && strcasestr(wishes, "respond-async") != NULL)
+        return FIRST_WAIT_MS_ASYNC;
+    return ms_min(c->ttl_ms / 6, FIRST_WAIT_MS_MAX);
+}
+
 static coord_error acquire(struct claim *c, const struct request *q)
 {
     const char *path = q->path;
@@ -247,7 +290,7 @@ static coord_error acquire(struct claim *c, const struct request *q)
     options.delay_ms = (uint32_t)q->delay_ms;
     options.try_deadline_ms = gateway.deadline_ms;
     if (!q->try_once)
-        c->answer_ms = loop_now_ms() + ms_min(c->ttl_ms / 6, FIRST_WAIT_MS_MAX);
+        c->answer_ms = loop_now_ms() + first_wait_ms(c);
     if (q->value != NULL)
         return coord_campaign_with_async(c->session, path, q->value, strlen(q->value), &options,
                                          timeout_ms, on_acquired, c);
@@ -277,7 +320,7 @@ static void on_state(void *context, coord_session *session, coord_session_state 
     (void)session;
     struct claim *c = context;
     if (state == COORD_SESSION_EXPIRED)
-        lose(c, c->promised_ms + c->delay_ms);
+        lose(c, LOSS_SESSION_ENDED, c->promised_ms + c->delay_ms);
     wakeup_set(&c->wakeup, 0);
 }
 
@@ -298,6 +341,7 @@ static struct claim *spare_or_new(int64_t ttl_ms)
             list_remove(&c->link);
             wakeup_cancel(&c->wakeup);
             buffers_return(c->reserved_bytes);
+            free(c->path);
             return c;
         }
     }
@@ -310,11 +354,12 @@ void claim_create(struct exchange *x)
     size_t reserved_bytes = length > BUFFER_BYTES_EXEMPT ? length * VALUE_COPIES : 0;
     if (!exchange_reserve_lasting(x, reserved_bytes))
         return;
-    uint8_t secret[ID_DIGITS / 2];
+    uint8_t secret[CLAIM_ID_DIGITS / 2];
     CHECK(getrandom(secret, sizeof(secret), 0) == (ssize_t)sizeof(secret));
     struct claim *c = spare_or_new(x->request.ttl_ms);
     coord_session *session = c->session;
-    *c = (struct claim){.ttl_ms = x->request.ttl_ms,
+    *c = (struct claim){.path = check_strdup(x->request.path),
+                        .ttl_ms = x->request.ttl_ms,
                         .delay_ms = x->request.delay_ms,
                         .reserved_bytes = reserved_bytes,
                         .x = x,
@@ -323,6 +368,7 @@ void claim_create(struct exchange *x)
                         .expiry_ms = INT64_MAX};
     hex_encode(secret, sizeof(secret), c->id);
     wakeup_init(&c->wakeup, advance, c);
+    exchange_on_hangup(x, &c->wakeup);
     list_init(&c->link);
     list_prepend(&claims, &c->link);
     gateway.claims_count++;
@@ -347,7 +393,7 @@ void claim_renew(struct exchange *x)
 {
     struct claim *c = find(x->request.id);
     if (c == NULL) {
-        answer_state(x, x->request.id, CLAIM_LOST, 0, NULL);
+        answer_ended(x);
         return;
     }
     answer(c);
@@ -362,11 +408,11 @@ void claim_delete(struct exchange *x)
 {
     struct claim *c = find(x->request.id);
     if (c == NULL) {
-        answer_state(x, x->request.id, CLAIM_LOST, 0, NULL);
+        answer_ended(x);
         return;
     }
     c->was_brief = !c->is_lost && x->arrival_ms < c->created_ms + BRIEF_MS;
-    c->is_lost = true;
+    lose(c, LOSS_RELEASED, 0);
     c->promised_ms = c->release_ms = 0;
     answer(c);
     c->x = x;
@@ -381,7 +427,7 @@ void claims_stop(void)
         close_spare(container_of(spares.next, struct claim, link));
     for (struct list *at = claims.next; at != &claims; at = at->next) {
         struct claim *c = container_of(at, struct claim, link);
-        lose(c, c->promised_ms + c->delay_ms);
+        lose(c, LOSS_STOPPING, c->promised_ms + c->delay_ms);
         wakeup_set(&c->wakeup, 0);
     }
 }

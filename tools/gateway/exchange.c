@@ -3,9 +3,11 @@
 #include "tools/gateway/exchange.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 
+#include "tools/common/memory.h"
 #include "tools/gateway/gateway.h"
 
 static size_t buffers_bytes;
@@ -13,7 +15,11 @@ static size_t buffers_bytes;
 struct exchange *exchange_new(struct MHD_Connection *c, const char *target)
 {
     struct exchange *x = check_malloc(sizeof(*x));
-    *x = (struct exchange){.connection = c, .target = check_strdup(target)};
+    struct slice authority;
+    *x = (struct exchange){.connection = c,
+                           .target = check_strdup(request_split_target(target, &authority))};
+    if (authority.data != NULL)
+        x->authority = memory_copy(authority.data, authority.length);
     connection_set_exchange(c, x);
     return x;
 }
@@ -28,6 +34,7 @@ void exchange_free(struct exchange *x)
     buffers_return(x->reserved_bytes);
     request_release(&x->request);
     buffer_release(&x->body);
+    free(x->authority);
     free(x->target);
     free(x);
 }
@@ -66,11 +73,25 @@ void exchange_on_hangup(struct exchange *x, struct wakeup *t)
     loop_watch(connection_fd(x->connection), EPOLLRDHUP | EPOLLONESHOT, t);
 }
 
+void exchange_ignore_hangup(struct exchange *x)
+{
+    if (x->watches_hangup)
+        loop_forget(connection_fd(x->connection));
+    x->watches_hangup = false;
+}
+
+bool exchange_has_left(const struct exchange *x)
+{
+    struct pollfd state = {.fd = connection_fd(x->connection), .events = POLLRDHUP};
+    return poll(&state, 1, 0) > 0;
+}
+
 void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes)
 {
     CHECK(x->status == 0);
     x->status = status;
-    x->response = web_response(type, bytes.data, bytes.length);
+    x->response = status == MHD_HTTP_NOT_MODIFIED ? web_response_unchanged(type)
+                                                  : web_response(type, bytes.data, bytes.length);
     if (x->has_tag) {
         char tag[sizeof("'18446744073709551615'")];
         snprintf(tag, sizeof(tag), "\"%" PRIu64 "\"", x->tag);
@@ -80,8 +101,7 @@ void answer_bytes(struct exchange *x, unsigned status, const char *type, struct 
         web_add_header(x->response, "WWW-Authenticate", "Bearer");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
         web_add_header(x->response, "Allow", x->request.allow);
-    if (x->watches_hangup)
-        loop_forget(connection_fd(x->connection));
+    exchange_ignore_hangup(x);
     if (x->is_suspended)
         server_resume(x);
 }
@@ -91,21 +111,37 @@ void answer_empty(struct exchange *x, unsigned status)
     answer_bytes(x, status, "application/octet-stream", slice_of_string(""));
 }
 
-void answer_json(struct exchange *x, unsigned status, cJSON *object)
+static void answer_line(struct exchange *x, unsigned status, cJSON *object, bool reserves)
 {
     char *text = json_format(object, true);
     struct slice line = slice_of_string(text);
     text[line.length++] = '\n';
-    answer_bytes(x, status, "application/json", line);
+    if (!reserves || exchange_reserve(x, line.length))
+        answer_bytes(x, status, "application/json", line);
     free(text);
 }
 
-void answer_refusal(struct exchange *x, unsigned status, coord_error error, const char *text)
+void answer_json(struct exchange *x, unsigned status, cJSON *object)
+{
+    answer_line(x, status, object, false);
+}
+
+void answer_large_json(struct exchange *x, cJSON *object)
+{
+    answer_line(x, MHD_HTTP_OK, object, true);
+}
+
+cJSON *refusal_json(coord_error error, const char *text)
 {
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "error", coord_error_name(error));
     json_add_text(object, "text", text);
-    answer_json(x, status, object);
+    return object;
+}
+
+void answer_refusal(struct exchange *x, unsigned status, coord_error error, const char *text)
+{
+    answer_json(x, status, refusal_json(error, text));
 }
 
 static unsigned status_of(coord_error error)

@@ -18,7 +18,8 @@ enum {
 
 struct exchange {
     struct MHD_Connection *connection; /* borrowed */
-    char *target;                      /* owned */
+    char *target;                      /* owned; the path and the query */
+    char *authority;                   /* owned; of an absolute target, else NULL */
     int64_t arrival_ms;
     struct buffer body;
     size_t reserved_bytes;
@@ -41,11 +42,18 @@ bool exchange_reserve_lasting(struct exchange *x, size_t bytes);
 void buffers_return(size_t bytes);
 /* Fires the wakeup if the client closes its connection before the answer. */
 void exchange_on_hangup(struct exchange *x, struct wakeup *t);
+/* Call it before the wakeup is freed, unless the exchange is answered by then. */
+void exchange_ignore_hangup(struct exchange *x);
+/* Whether the client has closed its connection, even if the loop has not reported that yet. */
+bool exchange_has_left(const struct exchange *x);
 
 void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes);
 void answer_empty(struct exchange *x, unsigned status);
 /* Frees the object. */
 void answer_json(struct exchange *x, unsigned status, cJSON *object);
+/* The same with status 200, or 429 if the buffers have no room for it. */
+void answer_large_json(struct exchange *x, cJSON *object);
+cJSON *refusal_json(coord_error error, const char *text);
 void answer_refusal(struct exchange *x, unsigned status, coord_error error, const char *text);
 /* The same with the usual status of the error. */
 void answer_error(struct exchange *x, coord_error error, const char *text);

@@ -13,7 +13,10 @@ enum {
     WATCHERS_MAX = 1000,
     CALLS_MAX = 1000,       /* other requests that wait for the cell */
     CONNECTIONS_MAX = 4096, /* a further one replaces an idle one */
-    CONNECTION_IDLE_S = 30,
+    /* A request that meets the closing of its connection is lost. So the clients' pools close first
+       (Go's after 90 s), and no usual period of a ticker equals this. */
+    CONNECTION_IDLE_S = 127,
+    CLAIM_ID_DIGITS = 32,
 };
 
 extern struct gateway {
@@ -42,7 +45,7 @@ void listener_remove(const struct listener *l);
 
 struct access_options {
     const char *token_file; /* NULL: none */
-    bool no_token, allow_remote;
+    bool no_token, allow_remote, trust_loopback;
 };
 bool access_configure(const struct listener *l, const struct access_options *o,
                       struct problem *why);
@@ -85,6 +88,7 @@ struct cell_call {
 coord_error calls_open(void);
 /* `done` runs once, within the gateway's deadline, and never inside this function. */
 void calls_submit(struct cell_call *call);
+void calls_submit_within(struct cell_call *call, int64_t deadline_ms);
 void calls_done(void *context, const coord_result *r);
 void calls_run(void);
 /* NULL if the cell serves the session, or else the reason. */
@@ -92,7 +96,33 @@ const char *calls_trouble(void);
 /* Starts to close the session, and returns whether that has ended. */
 bool calls_finish(void);
 
-/* ---- the handlers: claim.c, kept.c, reads.c, writes.c ---- */
+/* ---- losses.c: why claims were lost ---- */
+
+enum loss_reason {
+    LOSS_UNKNOWN,
+    LOSS_RELEASED,
+    LOSS_ABANDONED,
+    LOSS_EXPIRED,
+    LOSS_REVOKED,
+    LOSS_SESSION_ENDED,
+    LOSS_STOPPING,
+    LOSS_REFUSED,
+};
+struct loss {
+    enum loss_reason reason;
+    coord_error error; /* only of LOSS_REFUSED */
+    char *detail;      /* owned; likewise */
+};
+/* Adds "reason" and "text", and the "error" of a refusal. */
+void loss_add_json(const struct loss *loss, cJSON *object);
+/* Says nothing of a claim that its client has ended. `path` may be NULL. */
+void loss_log(const struct loss *loss, const char *path);
+/* Takes the detail over. */
+void losses_remember(const char *id, struct loss *loss);
+/* Never NULL. Valid until the next losses_remember. */
+const struct loss *losses_find(const char *id);
+
+/* ---- the handlers: claim.c, holders.c, kept.c, reads.c, writes.c ---- */
 
 void claim_create(struct exchange *x);
 void claim_renew(struct exchange *x);
@@ -101,6 +131,10 @@ void claim_delete(struct exchange *x);
 void claims_stop(void);
 /* The latest end of a promise that its client has not given up, or 0. */
 int64_t claims_promised_ms(void);
+
+void holders_serve(struct exchange *x);
+/* Answers an attempt that holds nothing. A refusal with COORD_ERR_LOCK_HELD names the holders. */
+void holders_refuse(struct exchange *x, coord_error error, const char *text);
 
 void kept_take(struct exchange *x);
 /* Ends the waits for kept locks. */

@@ -1,8 +1,10 @@
 /* kept.c - takes a kept lock: opens a session, acquires the lock, hands it to the cell, and closes
- * the session. A client that leaves while it waits gets no lock, since nobody would release it. */
+ * the session. A client that leaves before its answer gets no lock, since nobody would release it.
+ */
 #define _GNU_SOURCE
 #include <stdlib.h>
 
+#include "tools/common/text.h"
 #include "tools/gateway/gateway.h"
 
 struct taking {
@@ -10,6 +12,7 @@ struct taking {
     struct exchange *x;
     coord_session *session; /* owned */
     struct wakeup hangup;
+    char *sequencer; /* owned; NULL until the lock is granted */
     bool is_keeping, is_withdrawn;
 };
 
@@ -22,12 +25,14 @@ static void finish(struct taking *t)
     wakeup_cancel(&t->hangup);
     list_remove(&t->link);
     gateway.claims_count--;
+    free(t->sequencer);
     free(t);
 }
 
 static void fail(struct taking *t, coord_error error, const char *text)
 {
-    answer_error(t->x, error == COORD_ERR_MAYBE_APPLIED ? COORD_ERR_UNAVAILABLE : error, text);
+    exchange_ignore_hangup(t->x);
+    holders_refuse(t->x, error, text);
     finish(t);
 }
 
@@ -37,9 +42,23 @@ static void check_start(struct taking *t, coord_error error)
         fail(t, error, coord_error_detail());
 }
 
+static void on_given_back(void *context, const coord_result *r)
+{
+    struct taking *t = context;
+    if (r->error != COORD_OK && r->error != COORD_ERR_STALE_SEQUENCER)
+        text_message("gateway: %s may stay kept, although its client has left: %s",
+                     t->x->request.path, r->detail);
+    fail(t, COORD_ERR_CANCELLED, "the client has closed its connection");
+}
+
 static void on_kept(void *context, const coord_result *r)
 {
     struct taking *t = context;
+    if (exchange_has_left(t->x)) {
+        check_start(t, coord_kept_release_async(t->session, t->sequencer, gateway.deadline_ms,
+                                                on_given_back, t));
+        return;
+    }
     if (r->error == COORD_OK)
         answer_json(t->x, MHD_HTTP_OK, grant_json(cJSON_CreateObject(), r->sequencer));
     else
@@ -52,6 +71,8 @@ static void on_acquired(void *context, const coord_result *r)
     struct taking *t = context;
     const struct request *q = &t->x->request;
     t->is_keeping = true;
+    if (r->error == COORD_OK)
+        t->sequencer = check_strdup(coord_lock_sequencer(r->lock));
     if (r->error == COORD_ERR_TIMEOUT && q->wait_ms > 0 && coord_session_safe_ms(t->session) > 0)
         fail(t, COORD_ERR_LOCK_HELD, "the lock was not granted within wait_ms");
     else if (r->error != COORD_OK)

@@ -1,6 +1,6 @@
 /* main.c - coord-gateway, which `coordctl gateway` executes.
  *
- *   coord-gateway ADDRESS DEADLINE_MS TOKEN_FILE|'' token|no-token local|remote table|json
+ *   coord-gateway ADDRESS DEADLINE_MS TOKEN_FILE|'' token|no-token|loopback local|remote table|json
  *
  * The environment names the cell, as for every client. */
 #define _GNU_SOURCE
@@ -106,6 +106,7 @@ int main(int argc, char **argv)
     gateway.deadline_ms = (int64_t)deadline_ms;
     const struct access_options options = {.token_file = argv[3][0] != '\0' ? argv[3] : NULL,
                                            .no_token = strcmp(argv[4], "no-token") == 0,
+                                           .trust_loopback = strcmp(argv[4], "loopback") == 0,
                                            .allow_remote = strcmp(argv[5], "remote") == 0};
     struct listener listener;
     struct problem why;

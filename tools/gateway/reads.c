@@ -26,6 +26,11 @@ static struct list readings = {&readings, &readings};
 
 /* ---- answers ---- */
 
+static bool is_held(const coord_child *child)
+{
+    return child->stat.lock_exclusive || child->stat.lock_shared;
+}
+
 /* Other changes of the cell must not alter it, so it leaves out the revision. */
 static uint64_t tag_of(enum operation operation, const coord_result *r)
 {
@@ -43,6 +48,8 @@ static uint64_t tag_of(enum operation operation, const coord_result *r)
         uint64_t generation = htole64(child->stat.content_generation);
         hash = hash_bytes(hash, slice_of(&generation, sizeof(generation)));
         hash = hash_bytes(hash, slice_of_string(child->name));
+        if (is_held(child))
+            hash = hash_bytes(hash, slice_of_string("/held"));
     }
     return hash | 1; /* never TAG_ABSENT */
 }
@@ -57,6 +64,7 @@ static cJSON *children_json(const coord_children *children)
         json_add_text(item, "name", child->name);
         json_add_content(item, "content", child->content, child->length);
         json_add_u64(item, "content_generation", child->stat.content_generation);
+        json_add_bool(item, "held", is_held(child));
     }
     json_add_u64(object, "revision", children->revision);
     return object;
@@ -71,18 +79,23 @@ static cJSON *leader_json(const coord_result *r)
 
 static void answer_found(struct exchange *x, const coord_result *r)
 {
-    struct slice bytes = slice_of(r->content, r->length);
-    char *json = NULL;
-    if (x->request.operation != OP_GET) {
-        json = json_format(
-            x->request.operation == OP_LEADER ? leader_json(r) : children_json(r->children), true);
-        bytes = slice_of_string(json);
-        json[bytes.length++] = '\n';
-    }
-    if (exchange_reserve(x, bytes.length))
-        answer_bytes(x, MHD_HTTP_OK, json != NULL ? "application/json" : "application/octet-stream",
-                     bytes);
-    free(json);
+    if (x->request.operation == OP_LEADER)
+        answer_large_json(x, leader_json(r));
+    else if (x->request.operation == OP_CHILDREN)
+        answer_large_json(x, children_json(r->children));
+    else if (exchange_reserve(x, r->length))
+        answer_bytes(x, MHD_HTTP_OK, "application/octet-stream", slice_of(r->content, r->length));
+}
+
+/* The cell advises to list too many children in pages, but the gateway has no route for that. */
+static void answer_failure(struct exchange *x, const coord_result *r)
+{
+    struct problem why;
+    const char *advice = strstr(r->detail, "; list them in pages");
+    if (advice != NULL)
+        problem_set(&why, "%.*s; spread them over several parents, or list them with 'coordctl ls'",
+                    (int)(advice - r->detail), r->detail);
+    answer_error(x, r->error, advice != NULL ? why.text : r->detail);
 }
 
 /* Returns false if the request goes on waiting. */
@@ -93,7 +106,7 @@ static bool answer(struct exchange *x, const coord_result *r, bool waits)
     x->tag = tag_of(x->request.operation, r);
     bool is_known = tags_match(&x->request.if_none_match, x->tag);
     if (!x->has_tag)
-        answer_error(x, r->error, r->detail);
+        answer_failure(x, r);
     else if (is_known && waits)
         return false;
     else if (is_known)
@@ -135,7 +148,7 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     g->is_outdated = false;
     g->is_opening = g->waits && g->watch == NULL;
     if (g->is_opening) {
-        uint32_t what = COORD_WATCH_CONTENT | (q->operation == OP_LEADER ? COORD_WATCH_LOCK : 0) |
+        uint32_t what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0) |
                         (q->operation == OP_CHILDREN ? COORD_WATCH_SUBTREE : 0);
         return coord_watch_open_async(session, q->path, what, on_event, deadline_ms, calls_done,
                                       call);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "libcoord/base/units_parse.h"
 #include "libcoord/base/utf8.h"
@@ -17,6 +18,7 @@
 enum {
     READS = IN(OP_LEADER) | IN(OP_GET) | IN(OP_CHILDREN),
     WRITES = IN(OP_PUT) | IN(OP_DELETE),
+    BY_PATH = READS | WRITES | IN(OP_HOLDERS),
     KEEPS = IN(OP_KEEP) | IN(OP_KEPT_RENEW),
     BY_ID = IN(OP_RENEW) | IN(OP_RELEASE),
     BY_SEQUENCER = IN(OP_KEPT_RENEW) | IN(OP_KEPT_RELEASE) | IN(OP_CHECK),
@@ -36,6 +38,7 @@ static const struct route {
     {"DELETE", "/v1/kept", OP_KEPT_RELEASE},
     {"GET", "/v1/leaders", OP_LEADER},
     {"GET", "/v1/children", OP_CHILDREN},
+    {"GET", "/v1/holders", OP_HOLDERS},
     {"GET", "/v1/nodes", OP_GET},
     {"PUT", "/v1/nodes", OP_PUT},
     {"DELETE", "/v1/nodes", OP_DELETE},
@@ -172,6 +175,17 @@ static const struct field *find_field(struct parser *p, const char *name, bool i
 
 /* ---- the target ---- */
 
+const char *request_split_target(const char *target, struct slice *ret_authority)
+{
+    *ret_authority = (struct slice){.data = NULL};
+    if (strncasecmp(target, "http://", strlen("http://")) != 0 &&
+        strncasecmp(target, "https://", strlen("https://")) != 0)
+        return target;
+    const char *authority = strchr(target, '/') + strlen("//");
+    *ret_authority = slice_of(authority, strcspn(authority, "/?"));
+    return authority + ret_authority->length;
+}
+
 /* Ends the text at the first separator, and returns what follows it. */
 static char *split(char *text, char separator)
 {
@@ -209,7 +223,7 @@ static const char *tail_of(const struct route *r, const char *path)
     const char *tail = path + strlen(r->prefix);
     if (tail[0] == '\0')
         return IN(r->operation) & BY_ID ? NULL : "/";
-    if (tail[0] != '/' || !(IN(r->operation) & (BY_ID | READS | WRITES)))
+    if (tail[0] != '/' || !(IN(r->operation) & (BY_ID | BY_PATH)))
         return NULL;
     return tail + (tail[1] == '/'); /* programs join "/v1/nodes/" and "/a" */
 }
@@ -231,7 +245,7 @@ static unsigned parse_route(struct parser *p, const char *method, char *path)
         q->operation = r->operation;
         if (IN(r->operation) & BY_ID)
             q->id = memory_copy(tail + 1, strlen(tail + 1));
-        if (IN(r->operation) & (READS | WRITES))
+        if (IN(r->operation) & BY_PATH)
             q->path = memory_copy(tail, strlen(tail));
         return q->path == NULL || check_path(q->path, p->why) ? 200 : 400;
     }

@@ -25,6 +25,7 @@ enum operation {
     OP_LEADER,
     OP_GET,
     OP_CHILDREN,
+    OP_HOLDERS,
     OP_PUT,
     OP_DELETE,
     OP_CHECK,
@@ -59,6 +60,9 @@ struct request {
     char allow[sizeof("GET, PUT, DELETE")]; /* the methods of the route */
 };
 
+/* Returns the path and the query of a target. The authority of an absolute one (RFC 9112, 3.2.2)
+ * points into the target; of any other, its `data` is NULL. */
+const char *request_split_target(const char *target, struct slice *ret_authority);
 /* Returns the status 200, or 400, 404 or 405 with a reason. Release `q` in each case. */
 unsigned request_parse(const struct request_text *text, struct request *q, struct problem *why);
 void request_release(struct request *q);

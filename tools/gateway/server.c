@@ -57,7 +57,8 @@ static const struct handler {
     [OP_LEADER] = {reads_serve, true},       [OP_GET] = {reads_serve, true},
     [OP_CHILDREN] = {reads_serve, true},     [OP_PUT] = {writes_serve, true},
     [OP_DELETE] = {writes_serve, true},      [OP_CHECK] = {writes_serve, true},
-    [OP_READY] = {serve_readiness, false},   [OP_OPENAPI] = {serve_openapi, false},
+    [OP_HOLDERS] = {holders_serve, true},    [OP_READY] = {serve_readiness, false},
+    [OP_OPENAPI] = {serve_openapi, false},
 };
 
 static void dispatch(struct exchange *x, const char *method)

@@ -5,7 +5,7 @@
 #include "libcoord/base/check.h"
 #include "tools/common/disk.h"
 
-struct MHD_Response *web_response(const char *type, const void *bytes, size_t length)
+static struct MHD_Response *with_headers(struct MHD_Response *response, const char *type)
 {
     const char *const headers[][2] = {
         {"Content-Type", type},
@@ -18,11 +18,33 @@ struct MHD_Response *web_response(const char *type, const void *bytes, size_t le
         {"Referrer-Policy", "same-origin"},
         {"Cache-Control", "no-store"},
     };
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(length, (void *)(uintptr_t)bytes, MHD_RESPMEM_MUST_COPY);
     CHECK(response != NULL);
     for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++)
         web_add_header(response, headers[i][0], headers[i][1]);
+    return response;
+}
+
+struct MHD_Response *web_response(const char *type, const void *bytes, size_t length)
+{
+    return with_headers(
+        MHD_create_response_from_buffer(length, (void *)(uintptr_t)bytes, MHD_RESPMEM_MUST_COPY),
+        type);
+}
+
+static ssize_t read_nothing(void *context, uint64_t position, char *buffer, size_t length)
+{
+    (void)context, (void)position, (void)buffer, (void)length;
+    return MHD_CONTENT_READER_END_OF_STREAM;
+}
+
+/* RFC 9110, 8.6 allows a 304 only the length of the 200, and Node's fetch would wait for that many
+ * bytes. libmicrohttpd 0.9.75 omits the length only if it is unknown. It would then send a last
+ * chunk, which a 304 must not have, unless the connection closes instead. */
+struct MHD_Response *web_response_unchanged(const char *type)
+{
+    struct MHD_Response *response = with_headers(
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, read_nothing, NULL, NULL), type);
+    CHECK(MHD_set_response_options(response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END) == MHD_YES);
     return response;
 }
 

@@ -9,6 +9,8 @@
 
 /* A copy of the bytes, with headers that forbid caching, sniffing and use by other sites. */
 struct MHD_Response *web_response(const char *type, const void *bytes, size_t length);
+/* The same headers for a 304, which has no Content-Length and closes its connection. */
+struct MHD_Response *web_response_unchanged(const char *type);
 /* The value must not be a user's text. */
 void web_add_header(struct MHD_Response *response, const char *name, const char *value);
 /* Queues the response and frees it. */

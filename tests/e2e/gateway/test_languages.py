@@ -38,6 +38,7 @@ class Page(manual.Page):
         self.follow("Configuration and watches")
         self.follow("Kept locks")
         self.assertEqual(self.cell.json("locks", "/")["locks"], [])
+        self.follow("Register a service")
 
     def test_the_examples_are_short_and_on_the_page(self):
         for heading, name in ("Go", "standby.go"), ("Java", "Standby.java"), ("JavaScript", "standby.mjs"):

@@ -26,6 +26,11 @@ static const struct option_row option_allow_remote = {
     .kind = OPTION_SWITCH,
     .needs = &option_token_file,
     .help = "allow an address other than loopback; there is no TLS"};
+static const struct option_row option_trust_loopback = {
+    .name = "trust-loopback",
+    .kind = OPTION_SWITCH,
+    .needs = &option_token_file,
+    .help = "ask only clients on other machines for the token"};
 
 static const char *check_gateway(const struct arguments *a)
 {
@@ -39,11 +44,12 @@ static int gateway(struct cell *cell, const struct arguments *a)
                *file = option_text(a, &option_token_file);
     char deadline[UNITS_TIME_BYTES];
     snprintf(deadline, sizeof(deadline), "%" PRId64, a->deadline_ms);
+    const char *token = option_is_set(a, &option_trust_loopback) ? "loopback" : "token";
     const char *words[] = {"coord-gateway",
                            address != NULL ? address : DEFAULT_ADDRESS,
                            deadline,
                            file != NULL ? file : "",
-                           option_is_set(a, &option_no_token) ? "no-token" : "token",
+                           option_is_set(a, &option_no_token) ? "no-token" : token,
                            option_is_set(a, &option_allow_remote) ? "remote" : "local",
                            a->format == OUTPUT_JSON ? "json" : "table",
                            NULL};
@@ -62,7 +68,7 @@ static const struct command rows[] = {
                 "  kill $!",
      .form = {.operands = "",
               .options = {&option_listen, &option_token_file, &option_no_token,
-                          &option_allow_remote},
+                          &option_allow_remote, &option_trust_loopback},
               .check = check_gateway},
      .run = gateway},
 };
