@@ -194,8 +194,8 @@ def main(version: str) -> None:
     with tempfile.TemporaryDirectory() as tools, tempfile.TemporaryDirectory() as top:
         cell.WRITER = tools + "/writer"
         old.compile_c(old.source("tests/e2e/**/writer.c"), cell.WRITER)
-        cell.run(["cc", "-shared", "-fPIC", HERE + "/wide_dates.c", "-o", tools + "/dates.so"],
-                 check=True)
+        cell.run(["cc", "-shared", "-fPIC", HERE + "/wide_dates.c", HERE + "/no_birth_times.c",
+                  "-o", tools + "/dates.so"], check=True)
         os.environ["LD_PRELOAD"] = tools + "/dates.so"
         for level in old.formats:
             make(level, old, os.path.join(top, f"format-{level}"))
