@@ -143,13 +143,16 @@ static bool has_won(const struct paxos *p)
            !(e->crossed && quorum_prepared(&p->membership.quorums, for_rival));
 }
 
-/* Late answers do not count: their senders may have accepted another bid since. */
+/* Late answers do not count: their senders may have accepted another bid since. A sync that ends
+ * during the bid sends a grant, so this member may be bound again (A4). */
 static void judge_bid(struct paxos *p, struct paxos_effects *out)
 {
     struct election *e = &p->election;
     bool late = p->now_ns >= e->probe_until_ns;
 
     if (!late && has_won(p)) {
+        if (!acceptor_free(&p->acceptor, p->now_ns))
+            return; /* judged again when the grant ends */
         e->probing = false;
         proposer_stand(p, out);
     } else if (!late && (expected(p) & ~e->answered_mask) != 0) {

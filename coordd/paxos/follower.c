@@ -90,6 +90,7 @@ static bool refuses(struct paxos *p, uint32_t from, uint64_t ballot, struct paxo
 /* Raise the promise for another, leaving whatever role was ours. */
 static void yield_to(struct paxos *p, uint64_t ballot, struct paxos_effects *out)
 {
+    CHECK(acceptor_free(&p->acceptor, p->now_ns)); /* A4 */
     become_follower(p, out);
     p->round = 0;
     p->round_healthy = false;

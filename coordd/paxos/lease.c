@@ -144,7 +144,7 @@ int64_t paxos_lease_until(const struct paxos *p)
 
 bool paxos_lease_valid(const struct paxos *p, int64_t now_ns)
 {
-    return p->role == PAXOS_LEADER && now_ns < p->leader.lease.until_ns;
+    return paxos_established(p) && now_ns < p->leader.lease.until_ns;
 }
 
 bool paxos_in_contact(const struct paxos *p, int64_t now_ns)

@@ -22,6 +22,7 @@ void proposer_stand(struct paxos *p, struct paxos_effects *out)
                            ? p->acceptor.promised
                            : p->election.highest_ballot;
 
+    CHECK(acceptor_free(&p->acceptor, p->now_ns)); /* A4 */
     proposer_reset(r);
     r->phase = PROPOSER_PERSISTING;
     r->ballot = ballot_base(p->membership.applied.configuration) +

@@ -203,6 +203,10 @@ const char *paxos_check(const struct paxos *p)
         return "stands or leads without a state";
     if (!rollback_may_vote(p) && (p->role != PAXOS_FOLLOWER || p->leader_id != 0))
         return "takes part with a directory that may be outdated (R2)";
+    if (p->role != PAXOS_FOLLOWER && !acceptor_free(a, p->now_ns))
+        return "stands or leads while a grant or the restart wait lasts (A4)";
+    if (a->grant_until_ns < a->firm_until_ns)
+        return "is bound for less than the firm part of its grant (A4)";
     if (p->applied > a->chosen)
         return "applied above chosen";
     if (a->chosen > a->held)

@@ -96,6 +96,7 @@ static void test_paxos__two_leases_never_overlap(void)
             valid += paxos_lease_valid(c->machines[i].paxos, c->now_ns);
         CU_ASSERT_TRUE_FATAL(valid <= 1);
     }
+    CU_ASSERT_NOT_EQUAL(leader_of(c), old);
     cluster_free(c);
 }
 
