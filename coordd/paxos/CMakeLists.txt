@@ -20,5 +20,6 @@ add_library(coord_paxos STATIC
     space.c
     start.c
     view.c
+    walls.c
 )
 target_link_libraries(coord_paxos PUBLIC coord_contract coord_base PRIVATE coord_flags)

@@ -8,6 +8,7 @@
 #include "coordd/paxos/paxos.h"
 #include "coordd/paxos/proposer.h"
 #include "coordd/paxos/rollback.h"
+#include "coordd/paxos/walls.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
 
@@ -79,6 +80,7 @@ struct paxos {
     struct election election;
     struct rollback rollback;
     struct hellos hellos;
+    struct walls walls;
     struct record_state record;
     bool started; /* loading is over */
     struct prng prng;

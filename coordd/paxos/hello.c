@@ -25,7 +25,7 @@ static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool a
     buffer_put_u8(&b, !p->lost);
     buffer_put_u8(&b, ask);
     buffer_put_slice(&b, buffer_slice(&list));
-    buffer_put_u64(&b, (uint64_t)(p->hellos.own_wall_ms + p->now_ns / NS_PER_MS));
+    buffer_put_u64(&b, (uint64_t)(p->walls.own_ms + p->now_ns / NS_PER_MS));
     paxos_effects_send(out, to_mask, MESSAGE_HELLO)->hello = blob_copy(buffer_slice(&b));
     out->sends[out->sends_count - 1].to_id = to_id;
     buffer_release(&list);
@@ -47,9 +47,9 @@ void hello_tell_all(struct paxos *p, struct paxos_effects *out)
 
 void hello_repeat(struct paxos *p, struct paxos_effects *out)
 {
-    uint32_t differ = p->hellos.step_mask;
+    uint32_t differ = p->walls.owed_mask;
 
-    p->hellos.step_mask = 0;
+    p->walls.owed_mask = 0;
     p->hellos.repeat_at_ns = NEVER_NS;
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct hello *h = &p->hellos.peers[i];
@@ -63,14 +63,7 @@ void hello_repeat(struct paxos *p, struct paxos_effects *out)
 
 static void set_peer(struct paxos *p, uint32_t place, struct hello h)
 {
-    if (h.wall_ms != 0 && h.wall_ms <= HELLO_WALL_MS_MAX) {
-        int64_t wall_ms = (int64_t)h.wall_ms - p->now_ns / NS_PER_MS;
-
-        if (p->hellos.peers[place].level == 0 || wall_ms < p->hellos.slow_walls_ms[place])
-            p->hellos.slow_walls_ms[place] = wall_ms;
-        p->hellos.walls_ms[place] = wall_ms;
-        p->hellos.walls_mask |= 1u << place;
-    }
+    walls_on_report(p, place, h.wall_ms, p->hellos.peers[place].level == 0);
     p->hellos.peers[place] = h;
     p->hellos.current_mask &= ~(1u << place);
     if (h.level >= p->config.level)
@@ -202,37 +195,6 @@ void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
         p->hellos.report_at_ns[place] = NEVER_NS;
         paxos_effects_note(out, PAXOS_NOTE_LOW_LEVEL, p->membership.ids[place]);
     }
-}
-
-/* ---- wall clocks ---- */
-
-void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms)
-{
-    int64_t step_ms = wall_ms - now_ns / NS_PER_MS - p->hellos.own_wall_ms;
-
-    p->hellos.own_wall_ms += step_ms;
-    if (p->up_mask != 0 && (step_ms > HELLO_WALL_STEP_MS || step_ms < -HELLO_WALL_STEP_MS)) {
-        p->hellos.step_mask = p->up_mask;
-        p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, now_ns);
-    }
-}
-
-struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wall_ms)
-{
-    struct wall_range range = {wall_ms, wall_ms};
-
-    for (uint32_t i = 0; i < p->membership.places; i++) {
-        int64_t theirs_ms = p->hellos.walls_ms[i] + now_ns / NS_PER_MS;
-        int64_t slow_ms = p->hellos.slow_walls_ms[i] + now_ns / NS_PER_MS;
-
-        if (((p->hellos.walls_mask & p->membership.servers) >> i & 1) == 0)
-            continue;
-        if (slow_ms < range.slowest_ms)
-            range.slowest_ms = slow_ms;
-        if (theirs_ms > range.fastest_ms)
-            range.fastest_ms = theirs_ms;
-    }
-    return range;
 }
 
 /* ---- levels ---- */

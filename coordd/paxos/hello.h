@@ -25,9 +25,7 @@
 enum {
     HELLO_REPEAT_MS = 500,
     HELLO_REPORT_MS = 4 * HELLO_REPEAT_MS,
-    HELLO_WALL_STEP_MS = 100, /* a larger step of the wall clock is reported */
 };
-#define HELLO_WALL_MS_MAX (UINT64_C(1) << 48) /* a later time is ignored */
 
 /* A hold is the held level plus HOLD_RELEASE for each release so far, so it only rises too.
  * Programs below LEVEL_ACCESS know no releases. */
@@ -51,12 +49,6 @@ struct hellos {
     uint32_t hold;
     uint64_t foreign_origin; /* of the last PAXOS_NOTE_FOREIGN_LIST */
     int64_t repeat_at_ns;
-    /* What the wall clocks showed at our time 0. They outlast the links. */
-    int64_t own_wall_ms, walls_ms[PAXOS_MEMBERS_MAX];
-    /* The lowest report on the latest link: a step forward must not age an earlier reading. */
-    int64_t slow_walls_ms[PAXOS_MEMBERS_MAX];
-    uint32_t walls_mask;
-    uint32_t step_mask; /* these have not been told of our last step */
 };
 
 #endif

@@ -171,8 +171,9 @@ bool paxos_level_due(const struct paxos *p);
 struct wall_range {
     int64_t slowest_ms, fastest_ms;
 };
-void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms);
-/* Of our own clock, which shows wall_ms, and those that the members last reported. */
+/* `is_used`: a lock is kept. */
+void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms, bool is_used);
+/* Of our own clock, which shows wall_ms, and those that the members reported (walls.h). */
 struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wall_ms);
 
 enum paxos_role paxos_role(const struct paxos *p);

@@ -306,7 +306,7 @@ static void set_wall(struct replica *r)
 {
     enum { EVERY_MS = 250 };
 
-    paxos_set_wall(r->paxos, r->now_ns, r->wall_ms);
+    paxos_set_wall(r->paxos, r->now_ns, r->wall_ms, state_keeps_count(r->state) > 0);
     r->wall_due_ns = r->now_ns + ms_to_ns(EVERY_MS);
 }
 

@@ -153,8 +153,8 @@ void cell_step(struct cell *c, int i, struct replica_event *e)
     if (c->members[i].replica == NULL)
         return;
     effects_init(&out);
-    e->now_ns = c->now_ns;
-    e->wall_ms = c->now_ns / NS_PER_MS + c->wall_offset_ms + c->members[i].wall_offset_ms;
+    e->now_ns = c->now_ns + c->members[i].drift_ns;
+    e->wall_ms = e->now_ns / NS_PER_MS + c->wall_offset_ms + c->members[i].wall_offset_ms;
     replica_step(c->members[i].replica, e, &out);
     c->members[i].wake_at_ns = out.wake_at_ns;
     look_at(c, i);
@@ -220,7 +220,7 @@ void cell_start(struct cell *c, int i)
     slot = saver_slot(&m->saver) > m->durable.floor ? saver_slot(&m->saver) : m->durable.floor;
     for (; slot < m->durable.last_slot; slot++)
         CHECK(replica_load_entry(replica_engine(m->replica), &m->rows[slot]) == ERR_OK);
-    replica_loaded(m->replica, c->now_ns);
+    replica_loaded(m->replica, c->now_ns + m->drift_ns);
     m->applied = 0;
     cell_step(c, i, &e);
     for (int k = 0; k < CELL_MEMBERS; k++) {
@@ -335,7 +335,7 @@ void cell_run(struct cell *c, int ms)
                 continue;
             sync_disk(c, i);
             tell(c, i);
-            if (c->members[i].wake_at_ns <= c->now_ns)
+            if (c->members[i].wake_at_ns <= c->now_ns + c->members[i].drift_ns)
                 cell_step(c, i, &e);
         }
     }
@@ -343,7 +343,7 @@ void cell_run(struct cell *c, int ms)
 
 void cell_view(const struct cell *c, int i, struct replica_view *ret)
 {
-    replica_view(c->members[i].replica, c->now_ns, ret);
+    replica_view(c->members[i].replica, c->now_ns + c->members[i].drift_ns, ret);
 }
 
 int cell_leader(struct cell *c)

@@ -43,6 +43,7 @@ struct cell_server {
     bool paused;     /* does nothing; what is sent to it waits */
     int64_t wake_at_ns;
     int64_t wall_offset_ms; /* on top of the cell's */
+    int64_t drift_ns;       /* what both its clocks have gained on the cell's */
     uint64_t applied;       /* the highest it ever had, since it started */
     bool halted;
 };

@@ -19,9 +19,18 @@ static void restart_all(int down_ms)
         cell_start(c, i);
 }
 
+static void ask(void)
+{
+    struct cell_session s = cell_session(c, 0, 1);
+
+    asked_ns = c->now_ns;
+    cell_acquire(c, &s, 1, "/a");
+    cell_keep(c, &s, 2, "/a", KEEP_MS);
+}
+
 /* Member 0 leads, with a wall clock that is off by offset_ms. The others connect with clocks that
  * are off by boot_ms, and are corrected before the lock is acquired. */
-static void ask_after_correction(int64_t offset_ms, int64_t boot_ms)
+static void start_cell(int64_t offset_ms, int64_t boot_ms)
 {
     c = admin_cell_new(MEMBERS, LEVEL_LATEST);
     c->wall_offset_ms = INT64_C(1700000000000);
@@ -32,10 +41,12 @@ static void ask_after_correction(int64_t offset_ms, int64_t boot_ms)
         cell_hand_over(c, cell_leader(c), 0);
     c->members[1].wall_offset_ms = c->members[2].wall_offset_ms = 0;
     cell_run(c, 2000);
-    struct cell_session s = cell_session(c, 0, 1);
-    asked_ns = c->now_ns;
-    cell_acquire(c, &s, 1, "/a");
-    cell_keep(c, &s, 2, "/a", KEEP_MS);
+}
+
+static void ask_after_correction(int64_t offset_ms, int64_t boot_ms)
+{
+    start_cell(offset_ms, boot_ms);
+    ask();
 }
 
 static void begin_after_correction(int64_t offset_ms, int64_t boot_ms)
@@ -159,6 +170,60 @@ static void test_keeps__fast_clocks_that_were_corrected_do_not_prolong_it(void)
     ends_within(LATE_MS);
 }
 
+/* A month passes at once, in which one machine without a time daemon gains or loses 50 ppm. */
+static void drift_for_a_month(int member, int sign)
+{
+    const int64_t month_ms = INT64_C(30 * 24) * HOUR_MS;
+
+    c->now_ns += ms_to_ns(month_ms);
+    c->members[member].drift_ns = sign * month_ms * 50;
+    cell_run(c, 2000);
+    if (cell_leader(c) != 0)
+        cell_hand_over(c, cell_leader(c), 0);
+}
+
+static bool lose_hellos(struct cell *cell, const struct cell_letter *l)
+{
+    Coord__V1__Message *m = cell_message(l);
+    bool is_hello = m->body_case == COORD__V1__MESSAGE__BODY_PROBED && m->probed->hello.len > 0;
+
+    (void)cell;
+    coord__v1__message__free_unpacked(m, NULL);
+    return is_hello;
+}
+
+/* Without new reports, only the margin of the old ones protects the lock. */
+static void test_keeps__one_drifting_clock_does_not_end_it_early(void)
+{
+    for (int variant = 0; variant < 4; variant++) {
+        int drifter = variant % 2;
+
+        start_cell(0, 0);
+        c->intercept = variant < 2 ? NULL : lose_hellos;
+        drift_for_a_month(drifter, drifter == 0 ? -1 : 1);
+        ask();
+        cell_run(c, 1000);
+        cell_hand_over(c, 0, 1);
+        ends_within(PAXOS_LEASE_MS_DEFAULT);
+    }
+}
+
+static void test_keeps__an_outage_counts_after_a_month_of_links_or_with_a_dead_member(void)
+{
+    for (int is_dead = 0; is_dead <= 1; is_dead++) {
+        start_cell(0, 0);
+        if (is_dead)
+            cell_crash(c, 2);
+        drift_for_a_month(0, 0);
+        ask();
+        cell_run(c, 1000);
+        if (is_dead)
+            cell_start(c, 2);
+        restart_all(15000);
+        ends_within(LATE_MS);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -171,6 +236,8 @@ int main(int argc, char **argv)
         TEST(test_keeps__a_slow_clock_prolongs_it_only_by_the_time_since_the_last_reading),
         TEST(test_keeps__slow_clocks_that_were_corrected_do_not_end_it_early),
         TEST(test_keeps__fast_clocks_that_were_corrected_do_not_prolong_it),
+        TEST(test_keeps__one_drifting_clock_does_not_end_it_early),
+        TEST(test_keeps__an_outage_counts_after_a_month_of_links_or_with_a_dead_member),
     };
     return run_suite("keeps", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
