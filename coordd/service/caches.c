@@ -202,7 +202,7 @@ int64_t caches_wake_at(const struct service *sv)
 
 static void renew_until(struct service *sv, struct cacher *c)
 {
-    c->until_ns = sv->now_ns + ms_to_ns(CACHE_LEASE_MS);
+    c->until_ns = sv->now_ns + leases_stretch_ns(sv, ms_to_ns(CACHE_LEASE_MS));
     list_remove(&c->in_time);
     list_append(&sv->caches.in_time, &c->in_time);
 }
@@ -368,6 +368,15 @@ bool caches_keep(struct service *sv, struct client_stream *s, struct slice path,
     avl_insert(&c->copies, &copy->by_name, &path, by_name);
     sv->caches.bytes += sizeof *copy;
     return true;
+}
+
+int64_t caches_guards_until(const struct service *sv, uint64_t session, struct slice path)
+{
+    const struct cacher *c = cacher_of(sv, session);
+
+    if (c == NULL || (!c->unknown && avl_find(&c->copies, &path, by_name) == NULL))
+        return 0;
+    return c->until_ns;
 }
 
 /* ---- changes ---- */

@@ -63,6 +63,8 @@ void caches_ended(struct service *sv, uint64_t session);
 void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m);
 /* Whether the session may keep the answer that is about to be given. */
 bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists);
+/* Until when a change of this name would wait for the session; 0: it would not. For checks. */
+int64_t caches_guards_until(const struct service *sv, uint64_t session, struct slice path);
 /* Has everybody forget what the command changes; true if nobody keeps it. */
 bool caches_let(struct service *sv, const Coord__V1__Command *command);
 /* The command will be in that slot. */

@@ -154,9 +154,7 @@ uint64_t delays_left_ms(void *service, struct slice path)
 
     if (sv->link_host != NULL) /* all servers must show the same */
         return state_delay_at(sv->state, path, &delay) ? delay.delay_ms : 0;
-    if (d == NULL || d->deadline_ns <= leases_clock_ns(sv))
-        return 0;
-    return (uint64_t)((d->deadline_ns - leases_clock_ns(sv)) / NS_PER_MS);
+    return d == NULL ? 0 : leases_ms_until(sv, d->deadline_ns);
 }
 
 int64_t delays_wake_at(const struct service *sv)

@@ -71,6 +71,8 @@ enum {
     PIPELINE_BYTES_MIN = 128 * 1024,
     LEASE_SLACK_MS = 250, /* by which expiry is later than the lease */
     LEASE_STALL_MS = 200, /* a longer pause, or wait for the majority, stops the timers */
+    /* The bound on clock rates that every released client library allows for. */
+    CLIENT_RATE_PPM = 5000,
 };
 
 /* What a session's stream has asked to renew while the leader had no lease. A later request
@@ -404,12 +406,17 @@ bool blocked_own_drop_all(struct service *sv);
 void deliver_drop_all(struct service *sv); /* with the batches in flight */
 
 /* leases.c */
+void leases_init(struct service *sv);
+/* How long a timer of this length runs by this machine's clock. */
+int64_t leases_stretch_ns(const struct service *sv, int64_t length_ns);
 void leases_begin(struct service *sv, const struct state_session *session);
 bool leases_end(struct service *sv);
 void leases_step(struct service *sv); /* notices a stall */
 void leases_tick(struct service *sv); /* proposes what has run out */
 void leases_opened(struct service *sv, uint64_t session, uint32_t ttl_ms);
 int64_t leases_clock_ns(const struct service *sv);
+/* Until that clock shows this time, rounded up: a hand-over must shorten no timer. */
+uint64_t leases_ms_until(const struct service *sv, int64_t clock_ns);
 /* When that clock will show this time; NEVER_NS while it stands still. */
 int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns);
 void leases_ended(struct service *sv, uint64_t session);

@@ -4,7 +4,10 @@
  * belief ends first (docs/semantics.md). Every timer starts at its full length
  * when the barrier of a new leader is applied. The clock of the timers stands still while this
  * process stalls, or waits long for its majority: input that waits unread or unanswered must not
- * cost a session its life. */
+ * cost a session its life.
+ *
+ * Clients do not know the setting rate_ppm. If it exceeds their own bound, the clock of the timers
+ * runs slower by the excess. */
 #include <stdlib.h>
 
 #include "coordd/service/inner.h"
@@ -12,9 +15,39 @@
 #include "coordd/service/zookeeper/zookeeper.h"
 #include "libcoord/base/check.h"
 
+enum { MILLION = 1000 * 1000 };
+
+/* With a bound rho, a lease needs the margin (1 - rho) / (1 + rho). The client applies that of its
+ * own bound, and the timers make up the rest. */
+void leases_init(struct service *sv)
+{
+    int64_t rho = ns_max(sv->config->rate_ppm, CLIENT_RATE_PPM);
+
+    sv->speed_ppm = MILLION * (MILLION - rho) * (MILLION + CLIENT_RATE_PPM) /
+                    ((MILLION + rho) * (MILLION - CLIENT_RATE_PPM));
+}
+
+/* In two parts, because the product of a clock and a million overflows after three hours. */
+static int64_t scale(int64_t ns, int64_t times, int64_t by)
+{
+    return times == by ? ns : ns / by * times + ns % by * times / by;
+}
+
+int64_t leases_stretch_ns(const struct service *sv, int64_t length_ns)
+{
+    int64_t stretched_ns = scale(length_ns, MILLION, sv->speed_ppm);
+
+    return stretched_ns + (scale(stretched_ns, sv->speed_ppm, MILLION) < length_ns);
+}
+
 int64_t leases_clock_ns(const struct service *sv)
 {
-    return sv->now_ns - sv->stalled_ns;
+    return scale(sv->now_ns - sv->stalled_ns, sv->speed_ppm, MILLION);
+}
+
+uint64_t leases_ms_until(const struct service *sv, int64_t clock_ns)
+{
+    return (uint64_t)((ns_max(clock_ns - leases_clock_ns(sv), 0) + NS_PER_MS - 1) / NS_PER_MS);
 }
 
 static bool waits_for_majority(const struct service *sv)
@@ -38,7 +71,7 @@ int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
 {
     bool stands = waits_for_majority(sv) && sv->waited_ns >= patience_ns(sv);
 
-    return stands ? NEVER_NS : clock_ns + sv->stalled_ns;
+    return stands ? NEVER_NS : leases_stretch_ns(sv, clock_ns) + sv->stalled_ns;
 }
 
 AVL_BY_NUMBER(by_session, struct lease, by_session, session)
@@ -238,7 +271,5 @@ uint64_t leases_left_ms(void *service, uint64_t session)
         return link_lease_ms(sv, session);
     if (l == NULL)
         return keeps_left_ms(sv, session);
-    if (l->expiring || l->deadline_ns <= leases_clock_ns(sv))
-        return 0;
-    return (uint64_t)((l->deadline_ns - leases_clock_ns(sv)) / NS_PER_MS);
+    return l->expiring ? 0 : leases_ms_until(sv, l->deadline_ns);
 }

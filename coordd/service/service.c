@@ -29,6 +29,7 @@ void service_init(struct service *sv, const struct replica_config *config,
     list_init(&sv->blocked_own);
     list_init(&sv->blocking_todo);
     list_init(&sv->blocked_own_todo);
+    leases_init(sv);
     caches_init(sv);
     sv->wake_at_ns = NEVER_NS;
     list_init(&sv->in_flight);

@@ -133,6 +133,7 @@ struct service {
     bool delays_unread;         /* the state may have delays that have no timer, ... */
     struct buffer delays_after; /* ... behind this path */
     int64_t stalled_ns;         /* in sum */
+    int64_t speed_ppm;          /* of the timers: leases_init */
     int64_t waited_ns;          /* for the majority, since it last answered in time */
     bool write_is_unawaited;    /* of the request that is being queued */
     int64_t unread_ns;          /* as the last TIME said */
