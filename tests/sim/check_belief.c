@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "tests/sim/check_keep.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/sim.h"
 
@@ -144,16 +145,14 @@ void check_delay_began(void *sim, uint32_t path, uint32_t delay_ms)
     s->delay_ms[path] = delay_ms;
 }
 
-/* By the leader's clock, which may be fast; what is left when it hands over is told
- * in whole milliseconds. */
+/* By the leader's clock, which may be fast. */
 void check_delay_over(void *sim, uint32_t path)
 {
     struct sim *s = sim;
     if (path >= PATHS_COUNT)
         return;
     int64_t lasted = s->now_ns - s->delay_began_ns[path];
-    int64_t wanted = ms_to_ns(s->delay_ms[path]);
-    wanted -= wanted / PPM * s->swarm.rate_ppm + 3 * NS_PER_MS;
+    int64_t wanted = timer_least_ns(s, s->delay_ms[path]);
     journal_trace(&s->journal, "the delay of %s is over", path_text(path));
     if (s->swarm.wild_clocks == 0 && lasted < wanted)
         journal_fail(&s->journal, VERDICT_SAFETY,

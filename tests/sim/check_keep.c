@@ -7,27 +7,44 @@
 
 enum { KEEPS_ONE_IN = 8 /* runs with an operator */ };
 
+/* Of the correct wall clocks at the start. A week later it is 2^31 seconds, in January 2038. */
+#define WALL_MS (((INT64_C(1) << 31) - 7 * 24 * 3600) * 1000)
+
 bool keeps_are_drawn(const struct sim *s)
 {
-    return s->seed % KEEPS_ONE_IN == 6 && (s->swarm.command_every_ms != 0 || s->variant != NULL);
+    return s->swarm.age_days != 0 ||
+           (s->seed % KEEPS_ONE_IN == 6 && (s->swarm.command_every_ms != 0 || s->variant != NULL));
 }
 
+/* In an aged run the one wrong clock was right at the founding, and has drifted since. */
 int64_t keeps_wall_ms(const struct sim *s, const struct server *n)
 {
     int64_t own_ms = clock_wall_ms(&n->clock, s->now_ns);
     if (!keeps_are_drawn(s) || (n->index == 0 && s->swarm.members >= 3 && s->swarm.voters_min >= 3))
         return own_ms;
-    return INT64_C(1600000000000) + s->now_ns / NS_PER_MS;
+    return WALL_MS + s->skipped_ms + s->now_ns / NS_PER_MS;
+}
+
+void keeps_set_clock(const struct sim *s, struct clock *c)
+{
+    c->wall_ms = WALL_MS + (s->now_ns - clock_local(c, s->now_ns)) / NS_PER_MS;
+}
+
+int64_t timer_least_ns(const struct sim *s, uint64_t length_ms)
+{
+    return (int64_t)length_ms * (PPM - s->swarm.rate_ppm);
+}
+
+void check_keep_lasts(struct sim *s, int64_t asked_ns, uint64_t keep_ms, uint64_t left_ms)
+{
+    int64_t lasts_ns = s->now_ns + ms_to_ns((int64_t)left_ms) - asked_ns;
+    if (s->swarm.wild_clocks == 0 && lasts_ns < timer_least_ns(s, keep_ms))
+        journal_fail(&s->journal, VERDICT_SAFETY,
+                     "a lock kept for %" PRIu64 " ms ends after %" PRId64 " us", keep_ms,
+                     lasts_ns / NS_PER_US);
 }
 
 void check_keep_over(void *sim, int64_t asked_ns, uint64_t keep_ms)
 {
-    struct sim *s = sim;
-    int64_t lasted = s->now_ns - asked_ns, wanted = ms_to_ns((int64_t)keep_ms);
-    /* A member extrapolates the wall clocks of others, at worst since the run began. */
-    int64_t drift = (wanted + s->now_ns) / PPM * s->swarm.rate_ppm;
-    if (s->swarm.wild_clocks == 0 && lasted < wanted - drift)
-        journal_fail(&s->journal, VERDICT_SAFETY,
-                     "a lock kept for %" PRIu64 " ms ends after %" PRId64 " us", keep_ms,
-                     lasted / NS_PER_US);
+    check_keep_lasts(sim, asked_ns, keep_ms, 0);
 }

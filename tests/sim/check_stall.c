@@ -11,7 +11,6 @@ enum {
     SETTLE_MS = 5000, /* after healing */
     SUCCESSORS_MAX = 3, /* from then on */
     LATE_MS = 100,      /* until it looks */
-    MARGIN_PART = 50    /* for its clock */
 };
 
 /* Messages and commits take a small part of a lease, and nobody asks for another leader. */
@@ -38,7 +37,7 @@ void check_successor(struct sim *s)
 void check_stall(struct sim *s, const struct server *n)
 {
     int64_t lease_ns = ms_to_ns(s->swarm.lease_ms == 0 ? LEASE_MS_DEFAULT : s->swarm.lease_ms);
-    int64_t most_ns = LEASES_MAX * lease_ns + lease_ns / MARGIN_PART + ms_to_ns(LATE_MS);
+    int64_t most_ns = LEASES_MAX * lease_ns / PPM * (PPM + s->swarm.rate_ppm) + ms_to_ns(LATE_MS);
     if (s->swarm.wild_clocks != 0 || server_is_paused(n) || !n->view.serving)
         return;
     if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns)

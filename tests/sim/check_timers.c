@@ -1,5 +1,4 @@
-/* check_timers.c - see check_timers.h. No simulated session has a witness, so only its timer
- * expires it. */
+/* check_timers.c - see check_timers.h. */
 #include "tests/sim/check_timers.h"
 
 #include <inttypes.h>
@@ -17,12 +16,20 @@ static uint32_t deferred_count(const struct replica *r, const struct replica_eve
     return s != NULL && s->kind == REPLICA_STREAM_KEEPALIVE ? s->deferred_count : 0;
 }
 
+static bool is_execute(const struct replica *r, const struct replica_event *e)
+{
+    const struct client_stream *s =
+        e->kind == REPLICA_EVENT_STREAM_MESSAGE ? streams_find(&r->service, e->stream) : NULL;
+    return s != NULL && s->kind == REPLICA_STREAM_EXECUTE;
+}
+
 void check_timers_before(struct timers_check *t, const struct replica *r,
                          const struct replica_event *e)
 {
     t->applied = paxos_applied(r->paxos);
     t->round = paxos_round(r->paxos);
     t->deferred_count = deferred_count(r, e);
+    t->may_be_report = is_execute(r, e);
 }
 
 /* Force stops renewals on purpose, and a flipped bit may be one of the secret. */
@@ -64,7 +71,7 @@ static void note_message(struct timers_check *t, const struct replica *r,
 
 /* False once the leader owes this KeepAlive nothing. */
 static bool judge(struct waiting_beat *w, const struct replica *r, int64_t now_ns,
-                  struct journal *j)
+                  bool may_be_report, struct journal *j)
 {
     const struct lease *l = leases_find(&r->service, w->session);
     if (l == NULL || !r->service.leading || paxos_ballot(r->paxos) != w->ballot)
@@ -74,6 +81,8 @@ static bool judge(struct waiting_beat *w, const struct replica *r, int64_t now_n
     bool lease_is_over = now_ns - w->arrived_ns >= ms_to_ns(l->ttl_ms);
     if (lease_is_over && w->majority_answered)
         return false;
+    if (l->expiring && may_be_report && state_session_witnessed(r->state, w->session))
+        return false; /* S1: its witness says that its process is dead */
     if (l->expiring)
         journal_fail(j, VERDICT_SAFETY,
                      "member %" PRIu32 " expires session %" PRIu64 " %" PRId64
@@ -90,6 +99,6 @@ void check_timers(struct timers_check *t, const struct replica *r, const struct 
     if (deferred_count(r, e) > t->deferred_count && paxos_applied(r->paxos) == t->applied)
         note_message(t, r, e);
     for (uint32_t i = t->beats_count; i-- > 0;)
-        if (!judge(&t->beats[i], r, e->now_ns, j))
+        if (!judge(&t->beats[i], r, e->now_ns, t->may_be_report, j))
             t->beats[i] = t->beats[--t->beats_count];
 }

@@ -28,6 +28,7 @@ struct timers_check {
     uint32_t beats_count;
     uint64_t applied, round; /* before the step under way */
     uint32_t deferred_count; /* likewise, of the event's stream */
+    bool may_be_report;      /* the event is a request without a session, as a witness sends */
 };
 
 /* Before and after each step. */

@@ -9,6 +9,7 @@
 #include "libcoord/base/check.h"
 #include "tests/sim/scratch.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/witness.h"
 #include "tests/sim/zookeeper/zookeeper.h"
 
 void host_init(struct sim *s, uint32_t index)
@@ -117,7 +118,7 @@ static void handle(struct host *h, const struct host_input *input)
     case REPLICA_STREAM_EXECUTE:
         if (input->owner == OPERATOR_OWNER)
             operator_input(s, input);
-        else if (input->owner != ZOOKEEPER_OWNER)
+        else if (input->owner != ZOOKEEPER_OWNER && input->owner != WITNESS_OWNER)
             player_execute_input(&s->clients[input->owner], input);
         break;
     case REPLICA_STREAM_ZOOKEEPER:

@@ -10,6 +10,7 @@
 #include "tests/history/format.h"
 #include "tests/history/judge.h"
 #include "tests/sim/check_access.h"
+#include "tests/sim/check_keep.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/sim.h"
 
@@ -170,12 +171,9 @@ static void ask_transaction(const struct client *c, const Coord__V1__Transaction
     }
 }
 
-/* The servers' clocks may be fast, and extrapolate the clocks of others since the run began. */
 static uint32_t least_ms(const struct sim *s, uint64_t keep_ms)
 {
-    uint64_t span_ms = 2 * keep_ms + (uint64_t)(s->now_ns / NS_PER_MS) + 1;
-    uint64_t drift_ms = span_ms * s->swarm.rate_ppm / PPM + 1;
-    return s->swarm.wild_clocks != 0 || drift_ms > keep_ms ? 0 : (uint32_t)(keep_ms - drift_ms);
+    return s->swarm.wild_clocks != 0 ? 0 : (uint32_t)(timer_least_ns(s, keep_ms) / NS_PER_MS);
 }
 
 static struct history_ask ask_kept(enum history_op op, const struct call *call)

@@ -11,8 +11,10 @@
 #include "tests/sim/check_keep.h"
 #include "tests/sim/check_lease.h"
 #include "tests/sim/check_members.h"
+#include "tests/sim/check_reliance.h"
 #include "tests/sim/check_reply.h"
 #include "tests/sim/check_stall.h"
+#include "tests/sim/check_step.h"
 #include "tests/sim/fault_members.h"
 #include "tests/sim/said.h"
 #include "tests/sim/server_step.h"
@@ -36,10 +38,13 @@ static void on_disk_write(void *context, const struct disk *d, const struct disk
                      "member %" PRIu32 " cuts its log at slot %" PRIu64
                      ", but its checkpoint is of slot %" PRIu64,
                      n->id, job->floor, saver_slot(&n->saver));
-    if (n->sim->zookeeper != NULL)
+    if (n->sim->zookeeper != NULL) {
         zookeeper_follow(n->sim);
-    else
-        model_follow(&n->sim->model, &n->sim->truth);
+        return;
+    }
+    uint64_t revision = n->sim->model.revision;
+    model_follow(&n->sim->model, &n->sim->truth);
+    check_reliance_chosen(n->sim, revision);
 }
 
 void server_init(struct sim *s, uint32_t index)
@@ -297,7 +302,10 @@ static void step_paxos(struct server *n, const struct replica_event *event)
     bool excused = check_lease_excuses(n, event->now_ns);
     check_timers_before(&n->timers, n->replica, event);
     uint64_t ballot = check_lease_ballot(n);
+    struct step_before before = check_step_before(n);
     replica_step(n->replica, event, &n->effects);
+    check_step(n, &before);
+    check_reliance_on(n);
     check_lease_released(n, ballot);
     check_timers(&n->timers, n->replica, event, &n->sim->journal);
     n->lacks_lease = !excused && !check_lease_excuses(n, event->now_ns);

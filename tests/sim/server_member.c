@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/age.h"
 #include "tests/sim/sim.h"
 
 #define ADDRESS_PREFIX "sim:"
@@ -71,6 +72,8 @@ void server_found(struct server *n)
         n->peer_ports[i] = c->members[i].id = i + 1;
         server_format_address(c->members[i].address, i + 1);
     }
+    if (w->age_days != 0)
+        n->disk.durable.promised = age_first_ballot(n->sim);
     if (w->command_every_ms == 0)
         return;
     if ((n->index + n->sim->seed) % w->members >= w->old_programs) {

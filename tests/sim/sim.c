@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "coordd/paxos/paxos.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
+#include "tests/sim/age.h"
 #include "tests/sim/check_belief.h"
 #include "tests/sim/check_end.h"
 #include "tests/sim/check_keep.h"
@@ -79,6 +79,8 @@ void sim_add_server(struct sim *s)
     CHECK(index < NET_NOBODY);
     server_init(s, index);
     draw_clock(s, &s->servers[index].clock);
+    if (s->swarm.age_days != 0)
+        keeps_set_clock(s, &s->servers[index].clock);
 }
 
 static void on_boot(void *object, const struct queue_item *item)
@@ -134,6 +136,8 @@ static void begin_faults(struct sim *s)
     s->phase = PHASE_FAULTS;
     s->phase_began_ns = s->now_ns;
     s->net.calm = false;
+    if (s->swarm.age_days != 0)
+        age_skip(s);
     fault_begin(s);
     revoker_begin(s, stream_seed(s->seed, "revoker"));
     for (uint32_t i = 0; i < s->swarm.clients; i++) {
@@ -222,13 +226,8 @@ static void on_tick(void *object, const struct queue_item *item)
     (void)item;
     int64_t passed = s->now_ns - s->phase_began_ns, length = ms_to_ns(s->swarm.fault_ms);
     sim_after(s, ms_to_ns(TICK_MS), on_tick, s, 0, 0, 0, NULL);
-    for (uint32_t i = 0; s->variant == NULL && i < s->servers_count; i++) {
-        const struct server *n = &s->servers[i];
-        const char *broken = server_is_up(n) ? paxos_check(replica_paxos(n->replica)) : NULL;
-        if (broken != NULL)
-            journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 ": %s", n->id, broken);
-        check_stall(s, n);
-    }
+    for (uint32_t i = 0; s->variant == NULL && i < s->servers_count; i++)
+        check_stall(s, &s->servers[i]);
     if (s->swarm.command_every_ms != 0)
         operator_tick(s);
     switch (s->phase) {

@@ -40,6 +40,7 @@ struct sim {
     struct journal journal;
     struct queue queue;
     int64_t now_ns;
+    int64_t skipped_ms; /* of true time, in an aged run; now_ns does not count it */
     enum phase phase;
     int64_t phase_began_ns;
     int64_t quiet_since_ns; /* since when there is nothing new, after healing */

@@ -31,6 +31,7 @@ struct swarm {
     uint32_t large_ppm, large_bytes; /* of contents */
     uint32_t burst;                  /* writes at once, now and then; 0: never */
     uint32_t adopt_ppm;              /* of sessions whose process died: another goes on with them */
+    uint32_t witness_ppm;            /* of new sessions */
     uint32_t weight_put, weight_put_if, weight_put_guarded, weight_create, weight_ephemeral,
         weight_delete, weight_get, weight_list, weight_check, weight_lock, weight_shared,
         weight_try, weight_elect, weight_watch, weight_unwatch, weight_give_up, weight_close,
@@ -67,6 +68,7 @@ struct swarm {
     uint32_t distrusts_clocks, clock_ppm, turn_every_ms, wall_jump_every_ms, late_us;
     uint32_t leap_every_ms, leap_ms; /* only with: */
     uint32_t wild_clocks;            /* they break the bound: what rests on it is not judged */
+    uint32_t age_days;               /* at least; 0: the cell is new (age.h) */
     /* processes */
     uint32_t crash_every_ms, power_every_ms, blackout_every_ms, restart_ms;
     uint32_t crash_in_step_ppm, crash_at_commit_ppm; /* of these deaths */

@@ -217,17 +217,52 @@ void swarm_member_changes(struct swarm *s, struct prng *p)
     }
 }
 
+/* Only a run with an operator has feature levels. This one never comes. */
+static void need_levels(struct swarm *s)
+{
+    enum { NEVER_MS = 1000 * 1000 * 1000 };
+    if (s->command_every_ms != 0)
+        return;
+    s->command_every_ms = NEVER_MS;
+    s->level_after_ms = 50;
+}
+
 /* Locks create their nodes and take them away. This combines with every other kind of run. */
 void swarm_transient_locks(struct swarm *s, struct prng *p)
 {
-    enum { NEVER_MS = 1000 * 1000 * 1000 };
     s->transient_ppm = between(p, 300000, 1000000);
     if (s->old_level == LEVEL_ACCESS && often(p, 50))
         s->old_level = LEVEL_BOUNDS;
-    if (s->command_every_ms == 0) { /* only a run with an operator has feature levels */
-        s->command_every_ms = NEVER_MS;
-        s->level_after_ms = 50;
-    }
+    need_levels(s);
     if (often(p, 50))
         s->semaphore_ppm = between(p, 300000, 900000);
+}
+
+/* Processes die, and their witnesses race with those that take their sessions over. */
+void swarm_witnesses(struct swarm *s, struct prng *p)
+{
+    need_levels(s);
+    s->witness_ppm = between(p, 500000, 1000000);
+    s->adopt_ppm = between(p, 300000, 900000);
+    s->client_crash_every_ms = between(p, 300, 1500);
+    s->weight_step_down += maybe(p, 50, 1, 15);
+}
+
+/* The operator has raised rate_ppm, and the clocks need it. Clients still have their own bound. */
+void swarm_wide_rates(struct swarm *s, struct prng *p)
+{
+    s->rate_ppm = between(p, 20000, 100000);
+    s->clock_ppm = s->rate_ppm / 2;
+    if (s->cached_ppm == 0 && often(p, 50))
+        s->cached_ppm = 800000;
+}
+
+/* Locks are kept while leaders change, after the clocks have drifted for weeks. */
+void swarm_old_age(struct swarm *s, struct prng *p)
+{
+    need_levels(s);
+    s->age_days = between(p, 7, 60);
+    s->faults_from_start = 0;
+    s->weight_step_down += between(p, 1, 10);
+    s->weight_lock += 10;
 }

@@ -17,6 +17,9 @@ void swarm_wrong_states(struct swarm *s, struct prng *p);
 void swarm_full_windows(struct swarm *s, struct prng *p);
 void swarm_access_lists(struct swarm *s, struct prng *p);
 void swarm_transient_locks(struct swarm *s, struct prng *p);
+void swarm_witnesses(struct swarm *s, struct prng *p);
+void swarm_wide_rates(struct swarm *s, struct prng *p);
+void swarm_old_age(struct swarm *s, struct prng *p);
 void swarm_member_changes(struct swarm *s, struct prng *p);
 
 #endif

@@ -18,8 +18,8 @@
  * Invariants. `sent` is in order of seq and holds every write that was sent and
  * is not settled; its first is the lowest. The slots find exactly the calls in
  * `sent`. A seq is never used before a lower one was, since a server refuses it
- * afterwards. Nothing is sent but on an attached link; nothing is handed to a
- * caller as done but in SAFE. */
+ * afterwards. No call is sent but on an attached link; watches follow the Attach at once.
+ * Nothing is handed to a caller as done but in SAFE. */
 #ifndef LIBCOORD_SESSION_INTERNAL_H
 #define LIBCOORD_SESSION_INTERNAL_H
 
