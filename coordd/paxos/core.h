@@ -149,7 +149,7 @@ static inline bool hello_admits(const struct paxos *p, uint32_t place)
 {
     return p->hellos.peers[place].level >= p->record.level || p->record.level == LEVEL_FIRST;
 }
-/* Those of `mask` that may be asked to promise this ballot (H3). */
+/* Those of `mask` that may be asked to promise this ballot (HE3). */
 uint32_t hello_may_ask(const struct paxos *p, uint32_t mask, uint64_t ballot);
 void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out);
 void hello_tell_all(struct paxos *p, struct paxos_effects *out);
@@ -170,7 +170,7 @@ void record_before_entries(struct paxos *p, const struct message *m, struct paxo
 void reconfigure_adopt(struct paxos *p, const struct cell_config *list, struct paxos_effects *out);
 /* membership.applied has changed. */
 void reconfigure_applied(struct paxos *p, struct paxos_effects *out);
-bool reconfigure_allows(const struct paxos *p, uint64_t ballot); /* M1 */
+bool reconfigure_allows(const struct paxos *p, uint64_t ballot); /* RC1 */
 void reconfigure_propose(struct paxos *p, const struct cell_config *wanted,
                          struct paxos_effects *out);
 /* learner.c */

@@ -71,7 +71,7 @@ static void set_peer(struct paxos *p, uint32_t place, struct hello h)
 }
 
 /* Runs before up_mask changes. A guest's link is reported again when it becomes a member. Its Hello
- * still counts then, or the positions that follow it would be dropped (H1). */
+ * still counts then, or the positions that follow it would be dropped (HE1). */
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
 {
     if (!up || (p->up_mask >> place & 1) == 0)
@@ -172,7 +172,7 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
     if ((p->up_mask >> place & 1) == 0)
         set_link(p, (uint32_t)place, true, out);
     else if (hello_may_ask(p, 1u << place, p->leader.ballot) == 0)
-        leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (H3) */
+        leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (HE3) */
     set_peer(p, (uint32_t)place, h);
     repeat_later(p); /* this Hello may be outdated, or the next one may get lost */
     merge_hold(p, h.hold, out);

@@ -6,13 +6,13 @@
  * learns from ours that it was removed.
  *
  * Invariants:
- *   H1  a member that has stored a level ignores programs below it.
- *   H2  a list of a level is proposed only after an accept quorum has stored that level, so an
- *       older program can never lead behind it.
- *   H3  an older program gets no Prepare or Accept of a configuration above 0. It would promise
- *       the ballot, and break M1 (reconfigure.c) after its upgrade.
- *   H4  from LEVEL_ACCESS on it gets none at all. A program of level 2 would skip the list that
- *       it cannot decode, and apply the commands behind it as unknown.
+ *   HE1  a member that has stored a level ignores programs below it.
+ *   HE2  a list of a level is proposed only after an accept quorum has stored that level, so an
+ *        older program can never lead behind it.
+ *   HE3  an older program gets no Prepare or Accept of a configuration above 0. It would promise
+ *        the ballot, and break RC1 (reconfigure.c) after its upgrade.
+ *   HE4  from LEVEL_ACCESS on it gets none at all. A program of level 2 would skip the list that
+ *        it cannot decode, and apply the commands behind it as unknown.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
  * the list: length (4) and bytes, and from level 3 on the Unix time in ms (8). A later program may
@@ -44,7 +44,7 @@ struct hellos {
     struct hello peers[PAXOS_MEMBERS_MAX];
     int64_t since_ns[PAXOS_MEMBERS_MAX];     /* when each link came up; for self, the start */
     int64_t report_at_ns[PAXOS_MEMBERS_MAX]; /* when an ignored peer is logged as too old */
-    uint32_t ignored_mask;                   /* linked, but treated as down (H1) */
+    uint32_t ignored_mask;                   /* linked, but treated as down (HE1) */
     uint32_t current_mask;                   /* their programs are at least as new as this one */
     uint32_t hold;
     uint64_t foreign_origin; /* of the last PAXOS_NOTE_FOREIGN_LIST */

@@ -120,7 +120,7 @@ static void propose_found(struct paxos *p, struct cell_config *list, struct paxo
     const struct proposer *r = &p->proposer;
     uint64_t chosen = p->acceptor.chosen, barrier = p->barrier;
 
-    barrier = higher(barrier, ballot_base(list->configuration)); /* M3 */
+    barrier = higher(barrier, ballot_base(list->configuration)); /* RC3 */
     for (uint64_t slot = p->applied + 1; slot <= chosen; slot++)
         barrier = higher(barrier, barrier_ballot(log_get(&p->acceptor.log, slot)));
     for (uint64_t slot = chosen + 1; slot < r->base + r->best_count; slot++) {
@@ -476,7 +476,7 @@ static void rewind_peer(struct paxos *p, struct leader_peer *peer)
     p->leader.dirty = true;
 }
 
-/* The change of voters is chosen. This step must not tell so under the lease (M4). */
+/* The change of voters is chosen. This step must not tell so under the lease (RC4). */
 static void end_reign(struct paxos *p, struct paxos_effects *out)
 {
     const struct leader *l = &p->leader;

@@ -183,7 +183,7 @@ void learner_install(struct paxos *p, uint64_t slot, struct slice membership,
     p->fetch_on = true;
 }
 
-/* It has heard of voters whose leader it may not follow yet (M1). */
+/* It has heard of voters whose leader it may not follow yet (RC1). */
 static bool lacks_a_change(const struct paxos *p)
 {
     return p->acceptor.chosen < p->membership.list.voters_slot;

@@ -2,10 +2,10 @@
  * "Members").
  *
  * Invariants:
- *   M1  a member promises no ballot of a configuration that it has never applied.
- *   M2  a candidate or leader votes in its ballot's configuration, and has applied no later one.
- *   M3  no slot behind a change of voters is chosen in a ballot of the earlier configuration.
- *   M4  the leader's lease ends before any member can learn that the change is chosen. */
+ *   RC1  a member promises no ballot of a configuration that it has never applied.
+ *   RC2  a candidate or leader votes in its ballot's configuration, and has applied no later one.
+ *   RC3  no slot behind a change of voters is chosen in a ballot of the earlier configuration.
+ *   RC4  the leader's lease ends before any member can learn that the change is chosen. */
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
 
@@ -74,7 +74,7 @@ void reconfigure_applied(struct paxos *p, struct paxos_effects *out)
 
     membership_derive(m);
     if (entered) {
-        p->acceptor.grant_until_ns = p->acceptor.firm_until_ns = 0; /* M4 */
+        p->acceptor.grant_until_ns = p->acceptor.firm_until_ns = 0; /* RC4 */
         p->round_healthy = false;
     }
     if (entered || (p->role != PAXOS_FOLLOWER && !membership_votes(m, m->self)))

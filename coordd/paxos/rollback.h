@@ -10,8 +10,8 @@
  * member's own log cannot.
  *
  * Invariants:
- *   R1  every position in a table was durable in that member's log.
- *   R2  a member votes only in ROLLBACK_CURRENT.
+ *   RB1  every position in a table was durable in that member's log.
+ *   RB2  a member votes only in ROLLBACK_CURRENT.
  *
  * A table that is old or lost only detects less. Nothing waits for it to be saved. */
 #ifndef COORD_PAXOS_ROLLBACK_H

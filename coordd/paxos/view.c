@@ -181,14 +181,14 @@ static const char *check_configuration(const struct paxos *p)
     uint32_t promised = ballot_configuration(p->acceptor.promised);
 
     if (!p->lost && p->applied == p->acceptor.chosen && promised > m->applied.configuration)
-        return "promised a ballot of a configuration that it has not applied (M1)";
+        return "promised a ballot of a configuration that it has not applied (RC1)";
     if (p->role != PAXOS_FOLLOWER &&
         (promised != m->applied.configuration || !membership_votes(m, m->self)))
-        return "stands or leads without a vote in its ballot's configuration (M2)";
+        return "stands or leads without a vote in its ballot's configuration (RC2)";
     if (p->role == PAXOS_LEADER && p->leader.next_slot - 1 > p->leader.last_slot)
-        return "proposed behind a change of voters (M3)";
+        return "proposed behind a change of voters (RC3)";
     if (p->role == PAXOS_LEADER && p->acceptor.chosen >= p->leader.last_slot)
-        return "leads although a change of voters is chosen (M4)";
+        return "leads although a change of voters is chosen (RC4)";
     return NULL;
 }
 
@@ -202,7 +202,7 @@ const char *paxos_check(const struct paxos *p)
     if (p->lost && p->role != PAXOS_FOLLOWER)
         return "stands or leads without a state";
     if (!rollback_may_vote(p) && (p->role != PAXOS_FOLLOWER || p->leader_id != 0))
-        return "takes part with a directory that may be outdated (R2)";
+        return "takes part with a directory that may be outdated (RB2)";
     if (p->role != PAXOS_FOLLOWER && !acceptor_free(a, p->now_ns))
         return "stands or leads while a grant or the restart wait lasts (A4)";
     if (a->grant_until_ns < a->firm_until_ns)

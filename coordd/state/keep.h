@@ -4,9 +4,9 @@
  * session ends when the lock is released or forced, or when the leader finds its time over.
  *
  * Invariants:
- *   K1  such a session holds exactly one lock, and has nothing else.
- *   K2  no other holder of the lock has its generation, so its sequencer names only it.
- *   K3  its end is at most its duration ahead of the clock. */
+ *   KP1  such a session holds exactly one lock, and has nothing else.
+ *   KP2  no other holder of the lock has its generation, so its sequencer names only it.
+ *   KP3  its end is at most its duration ahead of the clock. */
 #ifndef COORD_STATE_KEEP_H
 #define COORD_STATE_KEEP_H
 

@@ -79,7 +79,7 @@ static void leave(const struct world *w, struct machine *m)
         become_empty(m);
 }
 
-/* S4 and S5, by the pass that the founder has seen. */
+/* ST4 and ST5, by the pass that the founder has seen. */
 static const char *check_founder(const struct world *w, const struct machine *m)
 {
     int near = 0, right = 0;

@@ -49,7 +49,7 @@ static bool mark(struct search *s, const struct world *w, enum mark kind)
     return true;
 }
 
-/* S3. A world of an earlier call is known to settle, or the search would have ended. */
+/* ST3. A world of an earlier call is known to settle, or the search would have ended. */
 static const char *settle(struct search *s, struct world w)
 {
     struct world path[ROUNDS_MAX];

@@ -34,7 +34,7 @@ static void check_positions(struct server *n, const struct paxos *p)
         if (m != NULL && m->has_directory &&
             p->rollback.table.incarnations[i] == m->config.incarnation)
             require(n, p->rollback.table.positions[i].ballot <= m->disk.durable.promised,
-                    "has a position that its owner has not made durable (R1)");
+                    "has a position that its owner has not made durable (RB1)");
     }
 }
 

@@ -206,7 +206,7 @@ static void execute(struct server *n, const struct effect *e)
         (void)saver_hand_over(&n->saver, e);
         server_saver_go_on(n);
         break;
-    case EFFECT_SAVE_POSITIONS: /* at once: the harshest for R1, since any halt fails the run */
+    case EFFECT_SAVE_POSITIONS: /* at once: the harshest for RB1, since any halt fails the run */
         blob_unref(n->positions);
         n->positions = blob_ref(e->bytes);
         break;

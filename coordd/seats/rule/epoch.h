@@ -6,11 +6,11 @@
  *   WAITS <-> CLAIMS -> VOTES -> WAITS
  *
  * Invariants (tests/seats/test_epochs.c; the reasons are in decision 68):
- *   E1  servers that reach each other never have leaders in two epochs.
- *   E2  only an operator's epoch that has served ends a cell that has a leader.
- *   E3  without further faults, one epoch comes to have a leader if any has a majority.
- *   E4  only data that has served nobody is set aside.
- *   E5  an unused epoch never serves after it has seen another one serve in its place.
+ *   EP1  servers that reach each other never have leaders in two epochs.
+ *   EP2  only an operator's epoch that has served ends a cell that has a leader.
+ *   EP3  without further faults, one epoch comes to have a leader if any has a majority.
+ *   EP4  only data that has served nobody is set aside.
+ *   EP5  an unused epoch never serves after it has seen another one serve in its place.
  *
  * Pure. */
 #ifndef COORD_SEATS_RULE_EPOCH_H

@@ -9,13 +9,13 @@
  * what two passes show of the same incarnations was true at one moment between them.
  *
  * Invariants (tests/seats/test_model.c; the reasons are in decisions 43 and 65):
- *   S1  a cell is founded only while no server has a vote or a state, and by one server.
- *   S2  a member gives up only if its cell has lost its voters or was superseded (epoch.h).
- *   S3  without further faults all seats come to vote, unless a survivor waits for an operator.
- *   S4  the founder's clock is set, and agrees with those of a majority.
- *   S5  the founder has the newest backup, and the setting `founding` or an order allows it.
- *   S6  no member's directory on disk is deleted.
- *   S7  added seats vote together, when all have the state and the count is odd.
+ *   ST1  a cell is founded only while no server has a vote or a state, and by one server.
+ *   ST2  a member gives up only if its cell has lost its voters or was superseded (epoch.h).
+ *   ST3  without further faults all seats come to vote, unless a survivor waits for an operator.
+ *   ST4  the founder's clock is set, and agrees with those of a majority.
+ *   ST5  the founder has the newest backup, and the setting `founding` or an order allows it.
+ *   ST6  no member's directory on disk is deleted.
+ *   ST7  added seats vote together, when all have the state and the count is odd.
  *
  * Pure. */
 #ifndef COORD_SEATS_RULE_SEAT_H
