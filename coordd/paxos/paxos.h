@@ -27,7 +27,8 @@ enum {
     PAXOS_RATE_PPM_DEFAULT = 5000,
     PAXOS_LEASE_MS_DEFAULT = 350,
     PAXOS_FIRM_MS_DEFAULT = 15,
-    PAXOS_READY_SLOTS = 1000, /* a member that is further behind is not made a voter */
+    PAXOS_WALL_EVERY_MS = 250, /* between two calls of paxos_set_wall */
+    PAXOS_READY_SLOTS = 1000,  /* a member that is further behind is not made a voter */
 };
 
 struct paxos_config {

@@ -59,7 +59,8 @@ struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wal
 
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct wall_report *report = &p->walls.reports[i];
-        int64_t age_ms = (now_ns - report->heard_ns) / NS_PER_MS;
+        /* Its sender has advanced it too, since it last read its wall clock. */
+        int64_t age_ms = (now_ns - report->heard_ns) / NS_PER_MS + PAXOS_WALL_EVERY_MS;
         int64_t drift_ms = age_ms * rate_ppm / (MILLION - rate_ppm);
 
         if ((counted >> i & 1) == 0)

@@ -14,9 +14,9 @@
 #include "coordd/paxos/membership.h"
 
 enum {
-    WALLS_STEP_MS = 100,      /* a larger step of the wall clock is reported at once */
-    WALLS_ASK_MS = 10 * 1000, /* the age at which a report is renewed ... */
-    WALLS_ASK_OFTEN_MS = 750, /* ... and while a lock is kept; the replica looks every 250 ms */
+    WALLS_STEP_MS = 100,                /* a larger step of the wall clock is reported at once */
+    WALLS_ASK_MS = 10 * 1000,           /* the age at which a report is renewed ... */
+    WALLS_ASK_OFTEN_MS = 750,           /* ... and while a lock is kept */
     WALLS_RECENT_MS = 2 * WALLS_ASK_MS, /* older reports count only if no majority has newer ones */
 };
 #define WALLS_MS_MAX (UINT64_C(1) << 48) /* a later time is ignored */

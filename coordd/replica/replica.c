@@ -304,10 +304,8 @@ static void peer_message(struct replica *r, const struct replica_event *e)
 
 static void set_wall(struct replica *r)
 {
-    enum { EVERY_MS = 250 };
-
     paxos_set_wall(r->paxos, r->now_ns, r->wall_ms, state_keeps_count(r->state) > 0);
-    r->wall_due_ns = r->now_ns + ms_to_ns(EVERY_MS);
+    r->wall_due_ns = r->now_ns + ms_to_ns(PAXOS_WALL_EVERY_MS);
 }
 
 static void dispatch(struct replica *r, const struct replica_event *e)
