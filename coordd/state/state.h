@@ -10,6 +10,7 @@
  * So a checkpoint writes what changed, and comparing replicas costs nothing.
  *
  * Invariants: each module's header says its own; state_check walks them all.
+ *
  * May include: libcoord/base, proto (command.proto and the reads of coord.proto). */
 #ifndef COORD_STATE_STATE_H
 #define COORD_STATE_STATE_H

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "coordd/paxos/paxos.h"
 #include "tests/sim/sim.h"
 
 enum { KEEPS_ONE_IN = 8 /* runs with an operator */ };
@@ -16,18 +17,39 @@ bool keeps_are_drawn(const struct sim *s)
            (s->seed % KEEPS_ONE_IN == 6 && (s->swarm.command_every_ms != 0 || s->variant != NULL));
 }
 
+static int64_t true_wall_ms(const struct sim *s)
+{
+    return WALL_MS + s->skipped_ms + s->now_ns / NS_PER_MS;
+}
+
 /* In an aged run the one wrong clock was right at the founding, and has drifted since. */
 int64_t keeps_wall_ms(const struct sim *s, const struct server *n)
 {
     int64_t own_ms = clock_wall_ms(&n->clock, s->now_ns);
     if (!keeps_are_drawn(s) || (n->index == 0 && s->swarm.members >= 3 && s->swarm.voters_min >= 3))
         return own_ms;
-    return WALL_MS + s->skipped_ms + s->now_ns / NS_PER_MS;
+    return true_wall_ms(s);
 }
 
 void keeps_set_clock(const struct sim *s, struct clock *c)
 {
     c->wall_ms = WALL_MS + (s->now_ns - clock_local(c, s->now_ns)) / NS_PER_MS;
+}
+
+/* A late report makes a clock look slow. None is older than the run. */
+void check_walls(const struct server *n)
+{
+    enum { ROUNDING_MS = 3 }; /* of three clocks to milliseconds; keeps.c allows for it */
+    struct sim *s = n->sim;
+    struct wall_range range = paxos_walls(replica_paxos(n->replica),
+                                          clock_local(&n->clock, s->now_ns), keeps_wall_ms(s, n));
+
+    if (range.slowest_ms > true_wall_ms(s) + ROUNDING_MS ||
+        range.fastest_ms < true_wall_ms(s) - s->now_ns / NS_PER_MS)
+        journal_fail(&s->journal, VERDICT_SAFETY,
+                     "member %" PRIu32 " takes all wall clocks to be off by %" PRId64 " to %" PRId64
+                     " ms",
+                     n->id, range.slowest_ms - true_wall_ms(s), range.fastest_ms - true_wall_ms(s));
 }
 
 int64_t timer_least_ns(const struct sim *s, uint64_t length_ms)

@@ -14,6 +14,8 @@ bool keeps_are_drawn(const struct sim *s);
 int64_t keeps_wall_ms(const struct sim *s, const struct server *n);
 /* Sets this wall clock right. */
 void keeps_set_clock(const struct sim *s, struct clock *c);
+/* Of a leader with kept locks: what it knows of the wall clocks contains the true time. */
+void check_walls(const struct server *n);
 /* The shortest true time that the contract allows for a timer of this length. */
 int64_t timer_least_ns(const struct sim *s, uint64_t length_ms);
 /* A lock that was to be kept for keep_ms from asked_ns has left_ms to go on the leader's clock. */

@@ -94,6 +94,7 @@ static void check_kept_locks(const struct server *n)
     if (state_keeps_count(n->replica->state) == 0 ||
         paxos_applied(n->replica->paxos) != s->model.slot)
         return;
+    check_walls(n);
     for (const struct model_session *k = s->model.sessions;
          k < s->model.sessions + s->model.sessions_count; k++)
         if (k->alive && k->keep_ms != 0)

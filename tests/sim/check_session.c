@@ -17,7 +17,7 @@ static void require(struct client *c, bool holds, const char *otherwise)
                      otherwise);
 }
 
-static void check_sent(struct client *c)
+static void check_sent_writes(struct client *c)
 {
     struct client_session *s = c->session;
     uint64_t seq = 0;
@@ -90,7 +90,7 @@ void check_session(struct client *c)
     check_effects(c);
     c->checked.was_attached = c->session->link == CLIENT_LINK_ATTACHED;
     if (!client_over(c->session) && c->session->slots != NULL)
-        check_sent(c);
+        check_sent_writes(c);
 }
 
 int64_t session_caches_for_ns(const struct client *c)

@@ -40,7 +40,7 @@ static void check_positions(struct server *n, const struct paxos *p)
 
 /* ---- the service ---- */
 
-static void check_barrier(struct server *n, const struct replica *r)
+static void check_barrier_is_applied(struct server *n, const struct replica *r)
 {
     const struct paxos *p = r->paxos;
     bool serves = r->service.leading || paxos_lease_valid(p, p->now_ns);
@@ -109,7 +109,7 @@ void check_step(struct server *n, const struct step_before *before)
     require(n, broken == NULL, broken);
     check_grant_is_stored(n, r->paxos);
     check_positions(n, r->paxos);
-    check_barrier(n, r);
+    check_barrier_is_applied(n, r);
     check_term_begins(n, r, before);
     check_slots_are_batches(n, r, before);
     check_handed_over(n, &r->service, before);

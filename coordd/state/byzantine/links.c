@@ -287,6 +287,10 @@ const char *links_check(const struct state *s)
 {
     if (s->links.ended.count > LINKS_ENDED_MAX)
         return "links: too many are ended";
+    if (s->links.by_session.count > 0 && s->links.key_set.length == 0)
+        return "links: there is no key set";
+    if (s->links.by_nonce.count != s->links.by_session.count)
+        return "links: two have one nonce";
     for (struct avl_node *at = avl_first(&s->links.by_session); at != NULL; at = avl_next(at)) {
         const struct state_link *l = &container_of(at, struct link_record, by_session)->value;
         const struct session *owner = sessions_find(s, l->session);

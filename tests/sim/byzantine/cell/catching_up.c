@@ -40,6 +40,21 @@ void catching_up_begin(struct cell *c)
         sim_after(&c->sim, 0, on_loss, c, 0, 0, 0, NULL);
 }
 
+static void check_stored_state(struct journal *j, const struct server *n)
+{
+    if (saver_slot(&n->saver) > bft_replica_agreement(n->other).logged)
+        journal_fail(j, VERDICT_SAFETY, "member %u has stored a state ahead of its votes", n->id);
+}
+
+/* Blocks that wait for the next round are as good as applied: nothing overtakes them. */
+static void check_serving(struct journal *j, const struct server *n)
+{
+    const struct bft_replica *r = n->other;
+
+    if (is_serving(r) && r->applied + r->blocks.count < bft_replica_agreement(r).logged)
+        journal_fail(j, VERDICT_SAFETY, "member %u serves, and has not applied its log", n->id);
+}
+
 void catching_up_check(struct cell *c, struct server *n)
 {
     const struct bft_replica *r = n->other;
@@ -47,6 +62,8 @@ void catching_up_check(struct cell *c, struct server *n)
     struct journal *j = &c->sim.journal;
     uint64_t *installed = &c->installed_counts[n->index];
 
+    check_stored_state(j, n);
+    check_serving(j, n);
     if (r->catch_up.fetching.installed_count > *installed) {
         j->counts[COUNT_TRANSFERS]++;
         n->flipped = false;
