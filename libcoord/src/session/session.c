@@ -65,7 +65,7 @@ void client_session_free(struct client_session *s)
         return;
     client_session_shed(s);
     free(s->host);
-    client_link_release(s);
+    leader_search_release(&s->search);
     free(s);
 }
 
@@ -227,7 +227,7 @@ static void reset_arena(struct client_session *s, int64_t now_ns)
 
 void client_session_prefetch(const struct client_session *s)
 {
-    prefetch_bytes(s, offsetof(struct client_session, endpoints));
+    prefetch_bytes(s, offsetof(struct client_session, search.endpoints));
 }
 
 void client_session_trim(struct client_session *s)

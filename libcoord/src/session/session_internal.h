@@ -29,6 +29,7 @@
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
 #include "libcoord/src/session/cache.h"
+#include "libcoord/src/session/leader_search.h"
 #include "libcoord/src/session/session.h"
 
 enum {
@@ -42,7 +43,6 @@ enum {
     CLIENT_WINDOW_FIRST = 256,
     CLIENT_WINDOW_MAX = CLIENT_SENT_MAX + CLIENT_SESSION_READS_MAX, /* holds nothing back */
     CLIENT_WINDOW_GROWTH_PART = 16, /* by which it grows once something was refused */
-    CLIENT_REDIRECTS_MAX = 4,       /* in a row; then nobody leads */
     CLIENT_BEATS_UNHEARD_MAX = 2,   /* on its own stream; then no server answers them there */
     CLIENT_BEGIN_ROUND_TRIPS = 4,   /* TCP, TLS, HTTP/2 and Attach */
     CLIENT_SECRET_BYTES = 16,
@@ -56,13 +56,6 @@ enum client_link {
     CLIENT_LINK_CONNECTING, /* CONNECT was asked for */
     CLIENT_LINK_BEGINNING,  /* Open or Attach is sent */
     CLIENT_LINK_ATTACHED,
-};
-
-struct client_endpoint {
-    char *address; /* owned */
-    bool learned;  /* from a redirect or a member list; may be forgotten */
-    bool unlisted; /* not in the latest member list: a former member, an alias or a proxy */
-    int64_t avoid_until_ns; /* it was silent, or its stream broke */
 };
 
 enum client_call_kind {
@@ -161,19 +154,11 @@ struct client_session {
     int64_t belief_until_ns;
     int64_t jeopardy_until_ns;
 
-    uint32_t endpoints_count, current;
-    struct list_version members;
-    uint32_t listed_credit; /* failures until unlisted endpoints are tried too */
-    uint32_t pauses_count;  /* since the last attachment */
-    uint32_t turn;          /* the endpoint that was tried last of itself, not for a redirect */
     enum client_link link;
     uint64_t link_number;
     int64_t link_since_ns;    /* CONNECT */
     int64_t retry_at_ns;      /* of CLIENT_LINK_NONE */
-    uint32_t tried_count;     /* endpoints since the last pause or attachment */
-    uint32_t redirects_count; /* in a row */
-    uint32_t backoff_ms, begin_timeout_ms, round_trip_ms;
-    uint32_t unlucky_count; /* silent beginnings through a proxy, with this begin_timeout_ms */
+    uint32_t round_trip_ms;
 
     int64_t beat_at_ns;       /* the next KeepAlive */
     int64_t beat_since_ns;    /* first one that is unanswered on this link; 0: none */
@@ -226,8 +211,8 @@ struct client_session {
     struct client_effects *out; /* of the step under way */
     uint32_t sending;           /* index + 1 in `out` of the SEND that is being filled; 0: none */
 
-    /* Last, because it is large and few steps read it. */
-    struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
+    /* Last, because its endpoints are large and few steps read them. */
+    struct leader_search search;
 };
 
 /* session.c */
@@ -257,7 +242,6 @@ void client_link_again(struct client_session *s);
 void client_link_drop(struct client_session *s);
 /* Replaces the learned addresses if the list is later than the last one. */
 void client_link_members(struct client_session *s, const Coord__V1__MemberList *list);
-void client_link_release(struct client_session *s);
 void client_link_attached(struct client_session *s);
 void client_link_redirect(struct client_session *s, const char *address);
 /* Goes to this server at once, whatever the present link does. */

@@ -10,7 +10,7 @@
 /* A leader before 0.4.0 names no term, so no other term is known to be later. */
 static bool can_follow(const struct client_session *s)
 {
-    return s->endpoints_count > 1 && (s->term != 0 || s->link != CLIENT_LINK_ATTACHED);
+    return s->search.endpoints_count > 1 && (s->term != 0 || s->link != CLIENT_LINK_ATTACHED);
 }
 
 static bool expects(const struct client_session *s)

@@ -4,117 +4,23 @@
  *     ^                      |                  |                   |
  *     +--- all were tried ---+-- down, silent, redirected elsewhere +
  *
- * Servers are tried in turn, each at most once before a pause, and a redirect is
- * followed unless it names one that was silent or broke a moment ago: then the
- * followers do not know yet that their leader is gone. The pause is random and
- * grows, for many clients lose one leader at the same time.
- *
- * The leader sends the member list when it changes. It replaces the learned addresses. Given
- * addresses stay, but those outside the list are skipped while listed servers answer: a machine
- * that is gone costs a timeout, and several of them would cost the lease. */
-#include <stdlib.h>
-#include <string.h>
-
-#include "libcoord/base/check.h"
+ * leader_search.h chooses the servers and the pauses. */
 #include "libcoord/src/session/session_internal.h"
 
-enum { LISTED_ONLY_PAUSES = 32 }; /* after so many, the leader may be behind an unlisted address */
-
-static bool address_sound(const char *address)
+static void connect_to_current(struct client_session *s)
 {
-    size_t length = strlen(address);
-    if (length == 0 || length > CLIENT_SESSION_ADDRESS_BYTES_MAX)
-        return false;
-    bool is_path = length > 4 && memcmp(address, "unix", 4) == 0;
-    for (size_t i = 0; i < length; i++)
-        if ((unsigned char)address[i] < ' ' || address[i] == 0x7f ||
-            (address[i] == ' ' && !is_path))
-            return false;
-    return true;
-}
-
-static void endpoint_set(struct client_endpoint *e, const char *address, bool learned)
-{
-    free(e->address);
-    *e = (struct client_endpoint){.address = check_strdup(address), .learned = learned};
-}
-
-void client_link_release(struct client_session *s)
-{
-    for (uint32_t i = 0; i < s->endpoints_count; i++)
-        free(s->endpoints[i].address);
-}
-
-/* If the server that answered is listed, every listed one gets a try before the others. */
-static void note_answer(struct client_session *s)
-{
-    if (s->endpoints[s->current].unlisted || s->proxied)
-        return;
-    s->listed_credit = 0;
-    for (uint32_t i = 0; i < s->endpoints_count; i++)
-        s->listed_credit += !s->endpoints[i].unlisted;
-}
-
-static bool is_skipped(const struct client_session *s, const struct client_endpoint *e)
-{
-    return e->avoid_until_ns > s->now_ns ||
-           (e->unlisted && s->listed_credit > 0 && s->pauses_count < LISTED_ONLY_PAUSES);
-}
-
-static void connect_to(struct client_session *s, uint32_t endpoint)
-{
-    s->current = endpoint;
     s->link = CLIENT_LINK_CONNECTING;
     s->link_number++;
     s->link_since_ns = s->now_ns;
     s->excuses_count = 0;
-    s->tried_count++;
     struct client_effect *e = client_effect_add(s, CLIENT_EFFECT_CONNECT);
-    e->address = s->endpoints[endpoint].address;
+    e->address = leader_search_address(&s->search);
     e->link = s->link_number;
 }
 
 uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part)
 {
     return (s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms) + s->round_trip_ms;
-}
-
-static void pause(struct client_session *s)
-{
-    s->link = CLIENT_LINK_NONE;
-    s->pauses_count++;
-    s->tried_count = 0;
-    s->redirects_count = 0;
-    s->retry_at_ns =
-        s->now_ns + (int64_t)prng_between(&s->prng, ms_to_ns(CLIENT_SESSION_BACKOFF_MIN_MS),
-                                          ms_to_ns(s->backoff_ms));
-    s->backoff_ms += s->backoff_ms / 2;
-    if (s->backoff_ms > CLIENT_SESSION_BACKOFF_MAX_MS)
-        s->backoff_ms = CLIENT_SESSION_BACKOFF_MAX_MS;
-}
-
-static void connect_in_turn(struct client_session *s, uint32_t endpoint)
-{
-    s->turn = endpoint;
-    connect_to(s, endpoint);
-}
-
-/* The next server in turn that is not to be avoided; with `any`, the next one if
- * all are. Wherever redirects led in between: else two servers that know no better
- * than to name each other would be all that is ever asked. */
-static bool connect_next(struct client_session *s, bool any)
-{
-    CHECK(s->endpoints_count > 0);
-    for (uint32_t i = 1; i <= s->endpoints_count; i++) {
-        uint32_t next = (s->turn + i) % s->endpoints_count;
-        if (!is_skipped(s, &s->endpoints[next])) {
-            connect_in_turn(s, next);
-            return true;
-        }
-    }
-    if (any)
-        connect_in_turn(s, (s->turn + 1) % s->endpoints_count);
-    return any;
 }
 
 /* Leaves what may still come from the stream without effect. */
@@ -131,11 +37,13 @@ static void unlink_stream(struct client_session *s)
     s->retry_at_ns = NEVER_NS;
 }
 
-static void try_next(struct client_session *s)
+static void connect_or_pause(struct client_session *s, bool has_next)
 {
-    if (s->tried_count < s->endpoints_count && connect_next(s, false))
+    if (has_next) {
+        connect_to_current(s);
         return;
-    pause(s);
+    }
+    s->retry_at_ns = s->now_ns + leader_search_pause(&s->search, &s->prng);
     client_effect_add(s, CLIENT_EFFECT_DISCONNECT);
 }
 
@@ -150,143 +58,46 @@ void client_link_drop(struct client_session *s)
 void client_link_lost(struct client_session *s, int64_t avoid_ms)
 {
     unlink_stream(s);
-    s->endpoints[s->current].avoid_until_ns = s->now_ns + ms_to_ns(avoid_ms);
-    s->listed_credit -= s->listed_credit > 0;
-    try_next(s);
+    connect_or_pause(s, leader_search_lost(&s->search, s->now_ns, avoid_ms));
 }
 
 void client_link_again(struct client_session *s)
 {
     unlink_stream(s);
-    connect_to(s, s->current);
-    s->tried_count--;
-}
-
-static bool endpoint_find(const struct client_session *s, const char *address, uint32_t *ret)
-{
-    for (uint32_t i = 0; i < s->endpoints_count; i++) {
-        if (strcmp(s->endpoints[i].address, address) == 0) {
-            *ret = i;
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool endpoint_learn(struct client_session *s, const char *address, uint32_t *ret)
-{
-    if (endpoint_find(s, address, ret))
-        return true;
-    if (!address_sound(address))
-        return false;
-    uint32_t i = s->endpoints_count;
-    if (i < CLIENT_SESSION_ADDRESSES_MAX) {
-        s->endpoints_count++;
-    } else {
-        for (i = 0; i < s->endpoints_count; i++)
-            if (s->endpoints[i].learned && i != s->current)
-                break;
-        if (i == s->endpoints_count)
-            return false;
-    }
-    endpoint_set(&s->endpoints[i], address, true);
-    *ret = i;
-    return true;
+    connect_to_current(s);
 }
 
 void client_session_locate(struct client_session *s, const struct client_session_config *config)
 {
-    CHECK(config->endpoints_count >= 1 && config->endpoints_count <= CLIENT_SESSION_ADDRESSES_MAX);
-    for (uint32_t i = 0; i < config->endpoints_count; i++) {
-        CHECK(address_sound(config->endpoints[i]));
-        endpoint_set(&s->endpoints[i], config->endpoints[i],
-                     i + config->learned_count >= config->endpoints_count);
-    }
-    s->endpoints_count = config->endpoints_count;
-    s->current = s->turn = (uint32_t)prng_below(&s->prng, s->endpoints_count);
-    uint32_t leader = 0;
-    if (config->leader != NULL && endpoint_learn(s, config->leader, &leader))
-        s->turn = (leader + s->endpoints_count - 1) % s->endpoints_count; /* so that it is next */
+    leader_search_init(&s->search, config, &s->prng);
     s->term = config->term;
     s->retry_at_ns = 0;
-    s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     s->round_trip_ms = config->round_trip_ms;
-    /* Two round trips to connect, one for the answer. */
-    s->begin_timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS + 3 * s->round_trip_ms;
-}
-
-bool list_version_advance(struct list_version *v, uint64_t epoch, uint64_t version)
-{
-    if (epoch != v->epoch ? epoch < v->epoch : version <= v->version)
-        return false;
-    *v = (struct list_version){epoch, version};
-    return true;
-}
-
-static bool is_listed(const Coord__V1__MemberList *list, const char *address)
-{
-    for (size_t i = 0; i < list->n_members; i++)
-        if (strcmp(list->members[i]->address, address) == 0)
-            return true;
-    return false;
 }
 
 void client_link_members(struct client_session *s, const Coord__V1__MemberList *list)
 {
-    uint32_t kept = 0, ignored;
-    if (list->n_members == 0 || !list_version_advance(&s->members, list->epoch, list->version))
-        return;
-    for (uint32_t i = 0; i < s->endpoints_count; i++) {
-        struct client_endpoint e = s->endpoints[i];
-        s->endpoints[i].address = NULL;
-        e.unlisted = !is_listed(list, e.address);
-        if (e.unlisted && e.learned && i != s->current) {
-            free(e.address);
-            continue;
-        }
-        if (i == s->current)
-            s->current = s->turn = kept;
-        s->endpoints[kept++] = e;
-    }
-    s->endpoints_count = kept;
-    for (size_t i = 0; i < list->n_members; i++)
-        (void)endpoint_learn(s, list->members[i]->address, &ignored);
-    s->listed_credit = 0;
-    note_answer(s);
-    s->out->members = list;
+    if (leader_search_members(&s->search, list, s->proxied))
+        s->out->members = list;
 }
 
 void client_link_redirect(struct client_session *s, const char *address)
 {
     if (s->link == CLIENT_LINK_NONE)
         return;
-    uint32_t from = s->current, to = 0;
-    note_answer(s);
+    bool has_next =
+        leader_search_redirect(&s->search, s->now_ns, address, s->proxied, &s->out->named_leader);
     unlink_stream(s);
-    bool named = address != NULL && endpoint_learn(s, address, &to);
-    s->out->named_leader = named && to != from ? s->endpoints[to].address : "";
-    if (!named) {
-        try_next(s);
-        return;
-    }
-    if (to == from || s->endpoints[to].avoid_until_ns > s->now_ns ||
-        s->redirects_count >= CLIENT_REDIRECTS_MAX) {
-        pause(s);
-        client_effect_add(s, CLIENT_EFFECT_DISCONNECT);
-        return;
-    }
-    s->redirects_count++;
-    connect_to(s, to);
+    connect_or_pause(s, has_next);
 }
 
 void client_link_move(struct client_session *s, const char *address)
 {
     bool begins = s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING;
-    uint32_t to = 0;
-    if (!endpoint_learn(s, address, &to) || (begins && to == s->current))
+    if (!leader_search_move(&s->search, address, begins))
         return;
     unlink_stream(s);
-    connect_to(s, to);
+    connect_to_current(s);
 }
 
 void client_link_up(struct client_session *s, const struct client_event *event)
@@ -311,19 +122,13 @@ void client_link_up(struct client_session *s, const struct client_event *event)
 void client_link_attached(struct client_session *s)
 {
     s->link = CLIENT_LINK_ATTACHED;
-    s->turn = s->current;
-    s->pauses_count = s->listed_credit = 0;
-    note_answer(s);
-    s->tried_count = s->unlucky_count = 0;
-    s->redirects_count = 0;
-    s->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
-    s->begin_timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
+    leader_search_found(&s->search, s->proxied);
+    s->search.timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
                                                   CLIENT_SESSION_BEGIN_TIMEOUT_PART);
     /* An Attach that is given up still takes its place in the log, and voids the next one's. */
-    while (s->has_jury && s->begin_timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS &&
-           ms_to_ns(s->begin_timeout_ms) < 2 * (s->now_ns - s->link_since_ns))
-        s->begin_timeout_ms *= 2;
-    s->endpoints[s->current].avoid_until_ns = 0;
+    while (s->has_jury && s->search.timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS &&
+           ms_to_ns(s->search.timeout_ms) < 2 * (s->now_ns - s->link_since_ns))
+        s->search.timeout_ms *= 2;
     s->beat_since_ns = 0;
     s->beat_at_ns = s->now_ns;
     s->heard_ns = s->now_ns;
@@ -399,7 +204,7 @@ static int64_t silence_at(const struct client_session *s)
     if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
         return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns + ms_to_ns(s->begin_timeout_ms) +
+        at = s->link_since_ns + ms_to_ns(s->search.timeout_ms) +
              (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
         at = s->beat_since_ns + beat_timeout_ns(s);
@@ -421,25 +226,16 @@ static void excuse(struct client_session *s, int64_t late_ns)
     s->excused_until_ns = s->now_ns + ns_min(late_ns, beat_timeout_ns(s));
 }
 
-/* A proxy may have chosen a stopped server. Longer waits would leave few tries within the lease. */
-static bool may_be_bad_luck(struct client_session *s)
-{
-    enum { TRIES = 5 };
-    s->unlucky_count = s->proxied ? (s->unlucky_count + 1) % TRIES : 0;
-    return s->unlucky_count != 0;
-}
-
 static void silent(struct client_session *s)
 {
     int64_t since_ns = s->link == CLIENT_LINK_ATTACHED ? s->beat_since_ns : s->link_since_ns;
-    if (s->link != CLIENT_LINK_ATTACHED && !may_be_bad_luck(s) &&
-        s->begin_timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS)
-        s->begin_timeout_ms *= 2;
+    if (s->link != CLIENT_LINK_ATTACHED)
+        leader_search_timed_out(&s->search, s->proxied);
     client_link_lost(s, s->proxied ? CLIENT_SESSION_REFUSED_MS
                                    : client_link_patience_ms(s, CLIENT_SESSION_SUSPECT_MS,
                                                              CLIENT_SESSION_SUSPECT_PART));
     /* A new stream to the next server takes the place of the silent one; if there
-     * is none yet, try_next asked to drop it. Either is the last effect. */
+     * is none yet, connect_or_pause asked to drop it. Either is the last effect. */
     s->out->list[s->out->count - 1].silent_since_ns = since_ns;
 }
 
@@ -499,8 +295,10 @@ void client_link_tick(struct client_session *s, const struct client_event *event
             s->link_since_ns + ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART);
     if (judges && silence_at(s) <= s->now_ns)
         silent(s);
-    if (s->link == CLIENT_LINK_NONE && s->retry_at_ns <= s->now_ns)
-        connect_next(s, true);
+    if (s->link == CLIENT_LINK_NONE && s->retry_at_ns <= s->now_ns) {
+        leader_search_resume(&s->search, s->now_ns);
+        connect_to_current(s);
+    }
     if (unlinked_beat_at(s) <= s->now_ns) {
         s->beat_last_ns = s->now_ns;
         client_wire_beat(s);

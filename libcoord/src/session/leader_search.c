@@ -1,0 +1,253 @@
+/* leader_search.c - see leader_search.h. */
+#include "libcoord/src/session/leader_search.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "libcoord/base/check.h"
+#include "libcoord/base/units.h"
+
+enum { LISTED_ONLY_PAUSES = 32 }; /* after so many, the leader may be behind an unlisted address */
+
+/* ---- addresses ---- */
+
+static bool address_sound(const char *address)
+{
+    size_t length = strlen(address);
+    if (length == 0 || length > CLIENT_SESSION_ADDRESS_BYTES_MAX)
+        return false;
+    bool is_path = length > 4 && memcmp(address, "unix", 4) == 0;
+    for (size_t i = 0; i < length; i++)
+        if ((unsigned char)address[i] < ' ' || address[i] == 0x7f ||
+            (address[i] == ' ' && !is_path))
+            return false;
+    return true;
+}
+
+static void endpoint_set(struct client_endpoint *e, const char *address, bool learned)
+{
+    free(e->address);
+    *e = (struct client_endpoint){.address = check_strdup(address), .learned = learned};
+}
+
+static bool endpoint_find(const struct leader_search *f, const char *address, uint32_t *ret)
+{
+    for (uint32_t i = 0; i < f->endpoints_count; i++) {
+        if (strcmp(f->endpoints[i].address, address) == 0) {
+            *ret = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool endpoint_learn(struct leader_search *f, const char *address, uint32_t *ret)
+{
+    if (endpoint_find(f, address, ret))
+        return true;
+    if (!address_sound(address))
+        return false;
+    uint32_t i = f->endpoints_count;
+    if (i < CLIENT_SESSION_ADDRESSES_MAX) {
+        f->endpoints_count++;
+    } else {
+        for (i = 0; i < f->endpoints_count; i++)
+            if (f->endpoints[i].learned && i != f->current)
+                break;
+        if (i == f->endpoints_count)
+            return false;
+    }
+    endpoint_set(&f->endpoints[i], address, true);
+    *ret = i;
+    return true;
+}
+
+void leader_search_init(struct leader_search *f, const struct client_session_config *config,
+                        struct prng *prng)
+{
+    CHECK(config->endpoints_count >= 1 && config->endpoints_count <= CLIENT_SESSION_ADDRESSES_MAX);
+    for (uint32_t i = 0; i < config->endpoints_count; i++) {
+        CHECK(address_sound(config->endpoints[i]));
+        endpoint_set(&f->endpoints[i], config->endpoints[i],
+                     i + config->learned_count >= config->endpoints_count);
+    }
+    f->endpoints_count = config->endpoints_count;
+    f->current = f->turn = (uint32_t)prng_below(prng, f->endpoints_count);
+    uint32_t leader = 0;
+    if (config->leader != NULL && endpoint_learn(f, config->leader, &leader))
+        f->turn = (leader + f->endpoints_count - 1) % f->endpoints_count; /* so that it is next */
+    f->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
+    /* Two round trips to connect, one for the answer. */
+    f->timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS + 3 * config->round_trip_ms;
+}
+
+void leader_search_release(struct leader_search *f)
+{
+    for (uint32_t i = 0; i < f->endpoints_count; i++)
+        free(f->endpoints[i].address);
+}
+
+/* ---- the member list ---- */
+
+/* If the server that answered is listed, every listed one gets a try before the others. */
+static void note_answer(struct leader_search *f, bool proxied)
+{
+    if (f->endpoints[f->current].unlisted || proxied)
+        return;
+    f->listed_credit = 0;
+    for (uint32_t i = 0; i < f->endpoints_count; i++)
+        f->listed_credit += !f->endpoints[i].unlisted;
+}
+
+bool list_version_advance(struct list_version *v, uint64_t epoch, uint64_t version)
+{
+    if (epoch != v->epoch ? epoch < v->epoch : version <= v->version)
+        return false;
+    *v = (struct list_version){epoch, version};
+    return true;
+}
+
+static bool is_listed(const Coord__V1__MemberList *list, const char *address)
+{
+    for (size_t i = 0; i < list->n_members; i++)
+        if (strcmp(list->members[i]->address, address) == 0)
+            return true;
+    return false;
+}
+
+bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list, bool proxied)
+{
+    uint32_t kept = 0, ignored;
+    if (list->n_members == 0 || !list_version_advance(&f->members, list->epoch, list->version))
+        return false;
+    for (uint32_t i = 0; i < f->endpoints_count; i++) {
+        struct client_endpoint e = f->endpoints[i];
+        f->endpoints[i].address = NULL;
+        e.unlisted = !is_listed(list, e.address);
+        if (e.unlisted && e.learned && i != f->current) {
+            free(e.address);
+            continue;
+        }
+        if (i == f->current)
+            f->current = f->turn = kept;
+        f->endpoints[kept++] = e;
+    }
+    f->endpoints_count = kept;
+    for (size_t i = 0; i < list->n_members; i++)
+        (void)endpoint_learn(f, list->members[i]->address, &ignored);
+    f->listed_credit = 0;
+    note_answer(f, proxied);
+    return true;
+}
+
+/* ---- choosing ---- */
+
+static bool is_skipped(const struct leader_search *f, const struct client_endpoint *e,
+                       int64_t now_ns)
+{
+    return e->avoid_until_ns > now_ns ||
+           (e->unlisted && f->listed_credit > 0 && f->pauses_count < LISTED_ONLY_PAUSES);
+}
+
+static void choose(struct leader_search *f, uint32_t endpoint)
+{
+    f->current = endpoint;
+    f->tried_count++;
+}
+
+/* The next server in turn that is not to be avoided. Wherever redirects led in between: else two
+ * servers that know no better than to name each other would be all that is ever asked. */
+static bool choose_in_turn(struct leader_search *f, int64_t now_ns)
+{
+    CHECK(f->endpoints_count > 0);
+    for (uint32_t i = 1; i <= f->endpoints_count; i++) {
+        uint32_t next = (f->turn + i) % f->endpoints_count;
+        if (!is_skipped(f, &f->endpoints[next], now_ns)) {
+            f->turn = next;
+            choose(f, next);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool choose_untried(struct leader_search *f, int64_t now_ns)
+{
+    return f->tried_count < f->endpoints_count && choose_in_turn(f, now_ns);
+}
+
+int64_t leader_search_pause(struct leader_search *f, struct prng *prng)
+{
+    int64_t pause_ns = (int64_t)prng_between(prng, ms_to_ns(CLIENT_SESSION_BACKOFF_MIN_MS),
+                                             ms_to_ns(f->backoff_ms));
+    f->pauses_count++;
+    f->tried_count = 0;
+    f->redirects_count = 0;
+    f->backoff_ms += f->backoff_ms / 2;
+    if (f->backoff_ms > CLIENT_SESSION_BACKOFF_MAX_MS)
+        f->backoff_ms = CLIENT_SESSION_BACKOFF_MAX_MS;
+    return pause_ns;
+}
+
+void leader_search_resume(struct leader_search *f, int64_t now_ns)
+{
+    if (choose_in_turn(f, now_ns))
+        return;
+    f->turn = (f->turn + 1) % f->endpoints_count; /* all are avoided */
+    choose(f, f->turn);
+}
+
+/* ---- outcomes ---- */
+
+/* A proxy may have chosen a stopped server. Longer waits would leave few tries within the lease. */
+void leader_search_timed_out(struct leader_search *f, bool proxied)
+{
+    enum { UNLUCKY_TRIES = 5 };
+    f->unlucky_count = proxied ? (f->unlucky_count + 1) % UNLUCKY_TRIES : 0;
+    if (f->unlucky_count == 0 && f->timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS)
+        f->timeout_ms *= 2;
+}
+
+bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms)
+{
+    f->endpoints[f->current].avoid_until_ns = now_ns + ms_to_ns(avoid_ms);
+    f->listed_credit -= f->listed_credit > 0;
+    return choose_untried(f, now_ns);
+}
+
+bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
+                            bool proxied, const char **ret_leader)
+{
+    uint32_t to = 0;
+    note_answer(f, proxied);
+    bool named = address != NULL && endpoint_learn(f, address, &to);
+    *ret_leader = named && to != f->current ? f->endpoints[to].address : "";
+    if (!named)
+        return choose_untried(f, now_ns);
+    if (to == f->current || f->endpoints[to].avoid_until_ns > now_ns ||
+        f->redirects_count >= CLIENT_REDIRECTS_MAX)
+        return false;
+    f->redirects_count++;
+    choose(f, to);
+    return true;
+}
+
+bool leader_search_move(struct leader_search *f, const char *address, bool is_asking)
+{
+    uint32_t to = 0;
+    if (!endpoint_learn(f, address, &to) || (is_asking && to == f->current))
+        return false;
+    choose(f, to);
+    return true;
+}
+
+void leader_search_found(struct leader_search *f, bool proxied)
+{
+    f->turn = f->current;
+    f->pauses_count = f->listed_credit = 0;
+    note_answer(f, proxied);
+    f->tried_count = f->unlucky_count = 0;
+    f->redirects_count = 0;
+    f->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
+    f->endpoints[f->current].avoid_until_ns = 0;
+}

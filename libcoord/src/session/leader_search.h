@@ -1,0 +1,78 @@
+/* leader_search.h - which server to ask next for the leader, and when.
+ *
+ * Pure. Sessions (session_link.c) and requests without a session (ops/sessionless.c) both search
+ * with it. The caller asks the current server and reports the outcome. A function that returns
+ * true has chosen the next server; after false the caller pauses.
+ *
+ * Servers are tried in turn, each at most once before a pause, and a redirect is
+ * followed unless it names one that was silent or broke a moment ago: then the
+ * followers do not know yet that their leader is gone. The pause is random and
+ * grows, for many clients lose one leader at the same time.
+ *
+ * The leader sends the member list when it changes. It replaces the learned addresses. Given
+ * addresses stay, but those outside the list are skipped while listed servers answer: a machine
+ * that is gone costs a timeout, and several of them would cost the lease. */
+#ifndef LIBCOORD_LEADER_SEARCH_H
+#define LIBCOORD_LEADER_SEARCH_H
+
+#include "libcoord/base/prng.h"
+#include "libcoord/src/session/session.h"
+
+enum { CLIENT_REDIRECTS_MAX = 4 }; /* in a row; then nobody leads */
+
+struct client_endpoint {
+    char *address; /* owned */
+    bool learned;  /* from a redirect or a member list; may be forgotten */
+    bool unlisted; /* not in the latest member list: a former member, an alias or a proxy */
+    int64_t avoid_until_ns; /* it was silent, or its stream broke */
+};
+
+struct leader_search {
+    uint32_t endpoints_count, current;
+    struct list_version members;
+    uint32_t listed_credit;   /* failures until unlisted endpoints are tried too */
+    uint32_t pauses_count;    /* since the leader was last found */
+    uint32_t turn;            /* the endpoint that was tried last of itself, not for a redirect */
+    uint32_t tried_count;     /* endpoints since the last pause, or since the leader was found */
+    uint32_t redirects_count; /* in a row */
+    uint32_t backoff_ms;
+    uint32_t timeout_ms;    /* for the current server to answer */
+    uint32_t unlucky_count; /* silent tries through a proxy, with this timeout_ms */
+    struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
+};
+
+/* Of a zeroed search. Reads the config's endpoints, `leader` and `round_trip_ms`. The first server
+ * is chosen by leader_search_resume. */
+void leader_search_init(struct leader_search *f, const struct client_session_config *config,
+                        struct prng *prng);
+void leader_search_release(struct leader_search *f);
+
+/* Borrowed until the search changes. */
+static inline const char *leader_search_address(const struct leader_search *f)
+{
+    return f->endpoints[f->current].address;
+}
+
+/* Returns the length of the pause. leader_search_resume ends it, and chooses a server. */
+int64_t leader_search_pause(struct leader_search *f, struct prng *prng);
+void leader_search_resume(struct leader_search *f, int64_t now_ns);
+
+/* The current server gave no answer within timeout_ms, which grows. leader_search_lost follows.
+ * `proxied`, here and below: a load balancer may have chosen the server. */
+void leader_search_timed_out(struct leader_search *f, bool proxied);
+/* The current server is of no use, and is avoided for so long. */
+bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms);
+/* The current server does not lead, and names this address, which may be NULL or empty.
+ * *ret_leader is the address if it is that of another server, and else "". */
+bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
+                            bool proxied, const char **ret_leader);
+/* News of a later leader. False, and no pause, if the address is invalid, or if it is the current
+ * one and the caller is just asking there. */
+bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
+/* The current server leads. */
+void leader_search_found(struct leader_search *f, bool proxied);
+/* Replaces the learned addresses. False if the list is not later than the last one. */
+bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list,
+                           bool proxied);
+
+#endif
