@@ -28,6 +28,15 @@ struct buffer tls_chain_pack(const struct tls_socket *s)
     return packed;
 }
 
+size_t tls_chain_bytes(const struct tls_socket *s)
+{
+    const STACK_OF(X509) *chain = SSL_get0_verified_chain(tls_socket_ssl(s));
+    size_t bytes = 0;
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        bytes += (size_t)i2d_X509(sk_X509_value(chain, i), NULL);
+    return bytes;
+}
+
 /* Takes the first certificate from *rest. It is borrowed until the next call; NULL: malformed. */
 static X509 *take(struct tls_parsed *parsed, struct slice *rest)
 {

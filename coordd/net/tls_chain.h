@@ -19,6 +19,8 @@ void tls_parsed_release(struct tls_parsed *parsed);
 
 /* The peer's certificate and then its CAs, in DER. */
 struct buffer tls_chain_pack(const struct tls_socket *s);
+/* The length of that buffer. */
+size_t tls_chain_bytes(const struct tls_socket *s);
 /* To be freed; NULL if the bytes are malformed. */
 STACK_OF(X509) * tls_chain_unpack(struct tls_parsed *parsed, struct slice packed);
 

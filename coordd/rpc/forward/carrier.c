@@ -37,7 +37,7 @@ static struct carrier *find_or_add(struct list *all, uint32_t member, bool secur
 {
     for (struct list *at = all->next; at != all; at = at->next) {
         struct carrier *c = container_of(at, struct carrier, place);
-        if (c->member == member && c->secure == secure)
+        if (c->member == member && c->secure == secure && !c->is_used_up)
             return c;
     }
     struct carrier *c = check_malloc(sizeof *c);

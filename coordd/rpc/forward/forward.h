@@ -20,6 +20,9 @@ enum {
      * with RESOURCE_EXHAUSTED. */
     FORWARD_BYTES_MAX = 64 * 1024 * 1024,
     FORWARD_SMALL_BYTES = 1024, /* a smaller message, such as a KeepAlive, is not counted */
+    /* A client's certificates travel as metadata, and the target closes the whole connection when
+     * that exceeds its limit. The rest is for the other keys. A larger chain is not forwarded. */
+    FORWARD_CHAIN_BYTES_MAX = RPC_METADATA_BYTES_MAX - 851,
     FORWARD_PING_MS = 1000,
     FORWARD_TIMEOUT_MS = RPC_UNREAD_MS_MAX + 1000, /* the target reads a carrier as a client */
 };
@@ -38,6 +41,7 @@ struct carrier {
     struct list place; /* in rpc->forwarding.carriers */
     uint32_t member;
     bool secure;
+    bool is_used_up;                     /* it has no stream ids left, and ends with its calls */
     bool connects;                       /* calls wait for the outcome */
     struct tls_dial *dial;               /* owned, while it connects */
     grpc_channel *channel;               /* owned; NULL unless it has connected */

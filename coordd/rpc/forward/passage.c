@@ -146,11 +146,23 @@ static void on_client_end(struct rpc_tag *tag, bool ok)
     settle(p);
 }
 
+/* HTTP/2 has 2^30 stream ids. gRPC then keeps the connection open, and fails each further call
+ * before it is sent. Only this text tells that from other failures. */
+static void check_stream_ids(struct passage *p)
+{
+    if (p->status != GRPC_STATUS_UNAVAILABLE || !rpc_slice_is(p->details, "Stream IDs exhausted"))
+        return;
+    p->carrier->is_used_up = true;
+    if (!p->for_leader) /* tells the client that the member has not seen its call */
+        p->status = GRPC_STATUS_FAILED_PRECONDITION;
+}
+
 static void on_target_end(struct rpc_tag *tag, bool ok)
 {
     (void)ok; /* a status always "succeeds" */
     struct passage *p = container_of(tag, struct passage, on_target_end);
     p->target_ended = true;
+    check_stream_ids(p);
     forward_schedule(p, rpc_now_ns() + ms_to_ns(RPC_LINGER_MS));
     settle(p);
 }

@@ -46,6 +46,8 @@ void forward_free(struct passage *p)
         carriers_tend(rpc, 0);
 }
 
+static const char chain_too_large[] = "the client's certificate chain is too large to be forwarded";
+
 static void decline(const struct passage *p, uint32_t member, const char *why)
 {
     char text[RPC_WHY_BYTES];
@@ -82,6 +84,10 @@ static const char *admit(const struct passage *p, uint32_t member)
         return "it runs an older release";
     if (p->from->socket == NULL && port_tls_mode(rpc->port) == TLS_REQUIRE)
         return ADMISSION_WANTS_TLS;
+    if (p->from->socket != NULL && tls_chain_bytes(p->from->socket) > FORWARD_CHAIN_BYTES_MAX) {
+        rpc_tell_refusal(rpc, "forwarded", p->from->principal, chain_too_large);
+        return chain_too_large;
+    }
     if (!admission_begin_call(&rpc->calls_by_principal, p->from, CALLS_FORWARDED, free_count))
         return "too many forwarded calls";
     return NULL;
