@@ -46,6 +46,7 @@ metadata:
     app.kubernetes.io/name: coord
 spec:
   type: "ClusterIP"
+  publishNotReadyAddresses: true  # without a majority no pod is ready, but status and stale reads work
   selector:
     app.kubernetes.io/name: coord
     app.kubernetes.io/instance: "coord"

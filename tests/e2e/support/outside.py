@@ -28,17 +28,39 @@ def black_hole() -> Iterator[int]:
         yield full.getsockname()[1]
 
 
+def recipe(program: str) -> str:
+    manual = pathlib.Path(cell.ROOT, "docs/operate/balancers.md").read_text(encoding="utf-8")
+    return manual.split(f"```{program}\n")[1].split("```")[0]
+
+
+def configuration(text: str, listen: str, servers: Sequence[str]) -> str:
+    """A recipe in which each of the servers has a line like the first of the page."""
+    line = re.findall(r" +server .*:7400.*\n", text)[0]
+    lines = "".join(line.replace("10.0.0.1:7400", server).replace("server a ", f"server s{number} ")
+                    for number, server in enumerate(servers))
+    return re.sub(r"( +server .*:7400.*\n)+", lines, text).replace("10.0.0.9:7400", listen)
+
+
 def balancer(program: str, folder: str, listen: str, servers: Sequence[str]) -> list[str]:
     """The command that runs haproxy or nginx as one process."""
-    manual = pathlib.Path(cell.ROOT, "docs/operate/balancers.md").read_text(encoding="utf-8")
-    text = manual.split(f"```{program}\n")[1].split("```")[0].replace("10.0.0.9:7400", listen)
     path = os.path.join(folder, "balancer-" + listen.split(":")[1])
     if program == "haproxy":
-        head, line, options = "global\n maxconn 4000\n nbthread 1\n", "server s{0} {1}\n", ["-db", "-f"]
+        head, options = "global\n maxconn 4000\n nbthread 1\n", ["-db", "-f"]
     else:
         head = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so; daemon off; master_process off;\n"
                 f'pid "{path}.pid"; error_log stderr crit; events {{ worker_connections 8000; }}\n')
-        line, options = "server {1};\n", ["-e", "stderr", "-c"]
-    lines = "".join(line.format(*each) for each in enumerate(servers))
-    pathlib.Path(path).write_text(head + re.sub(r"( +server .*:7400;?\n)+", lines, text), encoding="utf-8")
+        options = ["-e", "stderr", "-c"]
+    pathlib.Path(path).write_text(head + configuration(recipe(program), listen, servers), encoding="utf-8")
     return [shutil.which(program, path=os.environ["PATH"] + ":/usr/sbin") or program, *options, path]
+
+
+def listens(host: str, port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((host, port)) == 0
+
+
+@contextlib.contextmanager
+def running_balancer(program: str, folder: str, port: int, servers: Sequence[str]) -> Iterator[None]:
+    with cell.Running(balancer(program, folder, f"127.0.0.1:{port}", servers)):
+        cell.until(lambda: listens("127.0.0.1", port), 10, f"{program} listens")
+        yield
