@@ -57,6 +57,9 @@ uint64_t status_sample_total_us(const coord_slow_write *w)
 
 /* ---- taking it ---- */
 
+/* A recovered cell puts reads off for a while. A sample shows that reason and does not wait. */
+enum { EPOCH_WAIT_MS_MAX = 300 };
+
 /* Keeps the first reason. */
 static bool succeeds(struct status_sample *p, coord_error error)
 {
@@ -141,11 +144,14 @@ void status_sample_take(struct status_sample *p)
         findings_of_status(&p->findings, p->status, old.status, kernel_unix_ms());
     if (p->status != NULL && standing_serves(p->status) &&
         succeeds(p, reader_open(p->client, p->deadline_ms, &reader))) {
+        if (p->status->list->epoch_wait_ms != 0 && p->deadline_ms > EPOCH_WAIT_MS_MAX)
+            p->deadline_ms = EPOCH_WAIT_MS_MAX;
         if (!p->status->list->byzantine &&
             succeeds(p, coord_activity_get(p->client, p->deadline_ms, &p->activity)))
             take_sessions(p, reader, &old);
         p->rates = status_sample_rates_between(old.activity, p->activity);
         take_locks(p, reader);
+        p->deadline_ms = old.deadline_ms;
         (void)coord_session_close(reader, p->deadline_ms);
     }
     status_sample_release(&old);

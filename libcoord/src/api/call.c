@@ -197,7 +197,7 @@ static void release(struct call *c)
     if (c->state != NULL)
         free(c->state);
     if (c->sessionless != NULL)
-        free(c->sessionless);
+        sessionless_free(c->sessionless);
 }
 
 static void call_free(struct call *c)

@@ -80,7 +80,7 @@ struct call {
     struct coord_node *node; /* counted */
     struct coord_lock *lock;
     void *state;                     /* owned: freed with free() */
-    struct sessionless *sessionless; /* likewise */
+    struct sessionless *sessionless; /* owned */
     uint32_t flags, tries;
     bool in_order;       /* as in struct client_event */
     bool holds_another;  /* as in struct client_event */
@@ -216,5 +216,6 @@ coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next); /* `n
 /* The call no longer waits for it. The group's mutex is held. */
 void exchange_abandon(struct exchange *x);
 void exchange_unref(struct exchange *x);
+void sessionless_free(struct sessionless *q); /* ops/sessionless.c */
 
 #endif

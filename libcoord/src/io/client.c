@@ -48,6 +48,30 @@ void client_wake_sessions(struct coord_client *c)
 {
     for (struct list *at = c->sessions.next; at != &c->sessions; at = at->next)
         session_wake_at(container_of(at, struct coord_session, place), 0);
+    unary_wake_all(c);
+}
+
+bool client_locate(struct coord_client *c, client_locator *locate, void *context)
+{
+    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
+    uint64_t term = lookout_term(&c->lookout, &ignored);
+    pthread_mutex_lock(&c->mutex);
+    bool is_open = c->endpoints != NULL;
+    if (is_open) {
+        for (uint32_t i = 0; i < c->endpoints->count; i++)
+            endpoints[i] = c->endpoints->list[i];
+        const struct client_session_config config = {
+            .round_trip_ms = c->round_trip_ms,
+            .endpoints = endpoints,
+            .endpoints_count = c->endpoints->count,
+            .learned_count = c->endpoints->count - c->given_count,
+            .leader = c->leader != NULL ? c->leader->text : NULL,
+            .term = term,
+        };
+        locate(context, &config);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return is_open;
 }
 
 void client_endpoints(struct coord_client *c, struct address_list *ret)

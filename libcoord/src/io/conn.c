@@ -255,6 +255,14 @@ void conn_refused(struct conn *c, uint32_t channel, const char *why)
     unreached_note_refusal(c, why);
 }
 
+void conn_redial(struct conn *c, uint32_t channel)
+{
+    pthread_mutex_lock(&c->mutex);
+    if (c->channels_count == channel)
+        c->doubted = true;
+    pthread_mutex_unlock(&c->mutex);
+}
+
 /* During an election every server leads nowhere, and new handshakes would only delay the Attach.
  * So a channel that has forwarded is replaced only if it fails again after that time. */
 static bool may_await_election(struct conn *c)
@@ -333,6 +341,14 @@ void conn_leads(struct conn *c)
     for (; other != NULL; other = conn_after(c->client, &other->link))
         if (other != c)
             conn_close_if_unused(other);
+}
+
+bool conn_is_leader(const struct conn *c)
+{
+    pthread_mutex_lock(&c->client->mutex);
+    bool leads = c->client->leader == c;
+    pthread_mutex_unlock(&c->client->mutex);
+    return leads;
 }
 
 void conn_leads_not(struct conn *c)

@@ -21,13 +21,19 @@ enum {
     PAUSE_PART = 30,      /* within these bounds, this fraction of the time since the start */
     DISTANT_MS = 250,     /* after a slower first answer, the round trip time is measured */
     FORWARDING_LEVEL = 6, /* from this feature level on, all members forward */
+    /* An endpoint may be a load balancer, and only some of its servers may refuse this client or
+     * lack its cell. So this many refusals get a new connection each before they count. After that
+     * there is one in each REDIAL_MS. */
+    REFUSALS_DOUBTED = 12,
+    REDIAL_MS = 1000,
 };
 
 struct discovery {
     struct coord_client *client;
     struct unary_search search;
     struct unary_found found, again;
-    int64_t start_ns, asked_ns;
+    int64_t start_ns, asked_ns, redialled_ns;
+    uint64_t refusals_count; /* in all rounds, for whatever reason */
     bool knows_cell, measures;
 };
 
@@ -66,11 +72,7 @@ static void learn_members(struct coord_client *c, const struct unary_found *foun
     struct conn *asked = conn_get(c, address);
     if (asked != NULL)
         asked->is_mapped = asked->member != 0 && asked->member != from->id;
-    const char *leader = NULL;
-    for (size_t i = 0; i < from->n_members; i++) {
-        if (from->members[i]->id == from->leader)
-            leader = from->members[i]->address;
-    }
+    const char *leader = status_leader_address(from);
     /* By the address that worked, if there is one. */
     if (from->id == from->leader)
         leader = address;
@@ -92,7 +94,6 @@ static void finish(struct discovery *d)
     }
     pthread_mutex_lock(&c->mutex);
     atomic_store(&c->discovery, d->knows_cell ? DISCOVERY_FOUND : DISCOVERY_FAILED);
-    unary_wake_all(c);
     client_wake_sessions(c);
     pthread_cond_broadcast(&c->changed);
     pthread_mutex_unlock(&c->mutex);
@@ -162,7 +163,9 @@ static void retry_or_fail(struct discovery *d)
         c->undiscovered_cause = d->found.cause;
     }
     pthread_mutex_unlock(&c->mutex);
-    if (is_unknown || is_refused(d, d->found.refusals_count) || left_ns < least_ns ||
+    bool is_final = is_unknown || is_refused(d, d->found.refusals_count);
+    d->refusals_count += d->found.turned_away_count;
+    if ((is_final && d->refusals_count >= REFUSALS_DOUBTED) || left_ns < least_ns ||
         atomic_load(&c->closing)) {
         finish(d);
         return;
@@ -170,7 +173,7 @@ static void retry_or_fail(struct discovery *d)
     int64_t pause_ns = ns_min(ns_max((now - d->start_ns) / PAUSE_PART, least_ns),
                               ns_min(left_ns, ms_to_ns(PAUSE_MS_MAX)));
     d->search.patience_ms = ASK_WAIT_MS_MAX;
-    unary_release(unary_pause_begin(c, now + pause_ns, begin_round, d));
+    unary_release(unary_pause_begin(c, is_final ? now : now + pause_ns, begin_round, d));
 }
 
 static status_poll_done on_status_poll;
@@ -227,6 +230,10 @@ static void on_round(void *context)
 static void begin_round(void *context)
 {
     struct discovery *d = context;
+    d->search.redials =
+        d->refusals_count < REFUSALS_DOUBTED || now_ns() - d->redialled_ns >= ms_to_ns(REDIAL_MS);
+    if (d->search.redials)
+        d->redialled_ns = now_ns();
     ask(d, &d->found, on_round);
 }
 

@@ -112,24 +112,14 @@ static void connect_to(struct coord_session *s, const struct client_effect *e)
     s->link_failed = true;
 }
 
+static void locate_pure(void *pure, const struct client_session_config *config)
+{
+    client_session_locate(pure, config);
+}
+
 static void locate(struct coord_session *s)
 {
-    struct coord_client *c = s->client;
-    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
-    uint64_t term = lookout_term(&c->lookout, &ignored);
-    pthread_mutex_lock(&c->mutex);
-    for (uint32_t i = 0; i < c->endpoints->count; i++)
-        endpoints[i] = c->endpoints->list[i];
-    struct client_session_config config = {
-        .round_trip_ms = c->round_trip_ms,
-        .endpoints = endpoints,
-        .endpoints_count = c->endpoints->count,
-        .learned_count = c->endpoints->count - c->given_count,
-        .leader = c->leader != NULL ? c->leader->text : NULL,
-        .term = term,
-    };
-    client_session_locate(s->pure, &config);
-    pthread_mutex_unlock(&c->mutex);
+    (void)client_locate(s->client, locate_pure, s->pure); /* a closed client steps no session */
 }
 
 static void obey(struct coord_session *s, const struct client_effect *e)
@@ -235,14 +225,12 @@ static void set_looks_out(struct coord_session *s, bool looks_out)
     s->looks_out = looks_out;
 }
 
-/* The server leads nowhere: it knows no leader, or does not forward to it. */
 static void note_dead_end(struct coord_session *s)
 {
-    conn_misled(s->conn, s->channel);
-    if (s->forwarded_ns == 0)
-        return;
-    conn_failed(s->conn);
-    route_failed(s->target);
+    route_dead_end(&(struct unary_way){.target = s->target,
+                                       .server = s->conn,
+                                       .channel = s->channel,
+                                       .is_forwarded = s->forwarded_ns != 0});
 }
 
 static void note_attached(struct coord_session *s)

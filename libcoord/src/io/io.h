@@ -5,7 +5,7 @@
  * application's loop, the caller of coord_client_dispatch does that (loop.c). Application threads
  * step their session and write to the socket themselves.
  *
- * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex or
+ * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex,
  * lookout.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
  * workers, poller and timers are innermost. No application code runs under any.
  *
@@ -229,6 +229,8 @@ void conn_leave(struct conn *c);
 void conn_close_if_unused(struct conn *c);
 /* A call ended as H2_UNAUTHENTICATED. A new connection follows soon: it may have new TLS files. */
 void conn_refused(struct conn *c, uint32_t channel, const char *why);
+/* The next call gets a new channel, which a load balancer may pass to another server. */
+void conn_redial(struct conn *c, uint32_t channel);
 /* Something came over this channel of it. */
 void conn_heard(struct conn *c, uint32_t channel);
 /* Whoever says so has waited in vain on this channel of it since then. */
@@ -248,6 +250,7 @@ void conn_beat(struct conn *c, struct slice beat);
 void conn_beat_member(struct conn *c, struct slice beat);
 /* There the next session asks first. Closes those that nobody uses. */
 void conn_leads(struct conn *c);
+bool conn_is_leader(const struct conn *c);
 /* No longer, it seems. */
 void conn_leads_not(struct conn *c);
 /* Its channel closes after the last stream; then it may be freed. */
@@ -404,6 +407,8 @@ bool client_admit_kind(struct coord_client *c, bool byzantine);
 void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list);
 void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *from);
 void client_learn_epoch(struct coord_client *c, uint64_t epoch);
+/* The address of the voter that this member takes for the leader, or NULL. */
+const char *status_leader_address(const Coord__V1__MemberStatus *from);
 /* A higher epoch expires the sessions of earlier ones, and their servers are no longer used. */
 void client_raise_epoch(struct coord_client *c, uint64_t epoch);
 /* Whether an answer is from an earlier epoch than the client has seen. A server of 0.1.0 does not
@@ -416,7 +421,11 @@ void client_endpoints(struct coord_client *c, struct address_list *ret);
 void client_metadata_set(struct coord_client *c, const char *key, const char *value);
 /* For stream_open. */
 struct buffer client_metadata(struct coord_client *c);
-/* Each gets a TIME soon. client.mutex is held. */
+/* Tells a new search for the leader what the client knows, under client.mutex. False if the client
+ * is closed. */
+typedef void client_locator(void *context, const struct client_session_config *config);
+bool client_locate(struct coord_client *c, client_locator *locate, void *context);
+/* Each gets a TIME soon, and calls without a session look again too. client.mutex is held. */
 void client_wake_sessions(struct coord_client *c);
 void client_close(struct coord_client *c);
 void client_unref(struct coord_client *c);

@@ -76,3 +76,11 @@ void client_learn_status(struct coord_client *c, const Coord__V1__MemberStatus *
         add(c, &l, from->members[i]->id, from->members[i]->address);
     adopt(c, &l, from->epoch != 0 ? from->epoch : 1, from->list_version);
 }
+
+const char *status_leader_address(const Coord__V1__MemberStatus *from)
+{
+    for (size_t i = 0; i < from->n_members; i++)
+        if (from->members[i]->id == from->leader)
+            return from->members[i]->address;
+    return NULL;
+}

@@ -121,6 +121,27 @@ void route_failed(struct conn *member)
     member->forwarded_ns = 0;
 }
 
+void route_dead_end(const struct unary_way *way)
+{
+    conn_misled(way->server, way->channel);
+    if (!way->is_forwarded)
+        return;
+    conn_failed(way->server);
+    route_failed(way->target);
+}
+
+/* No stream keeps a gateway's connection open between two calls, and conn_leads would close it. */
+void route_leads(const struct unary_way *way)
+{
+    conn_begun(way->server, way->channel);
+    if (conn_is_leader(way->target))
+        return;
+    if (way->is_forwarded)
+        route_begin_through(way->target, way->server);
+    else
+        conn_leads(way->target);
+}
+
 struct probe {
     struct coord_client *client;
     struct unary_found found;

@@ -9,7 +9,8 @@
 
 #include "libcoord/src/io/io.h"
 
-/* A session goes on to other endpoints by itself, so it takes no gateway that has just failed. */
+/* A session goes on to other endpoints by itself, so it takes no gateway that has just failed. A
+ * call that seeks the leader counts as one. */
 enum route_user { ROUTE_SESSION, ROUTE_CALL };
 
 /* The gateway to take at once; NULL: the member's own address. */
@@ -29,6 +30,10 @@ void route_begin_through(struct conn *leader, struct conn *gateway);
 /* When a forwarded session has to call route_probe, apart from its own timers. */
 int64_t route_probe_at(const struct conn *member);
 void route_failed(struct conn *member);
+/* The server leads nowhere: it knows no leader, or does not forward to it. */
+void route_dead_end(const struct unary_way *way);
+/* The target has answered a call as the leader. The client's later calls go there first. */
+void route_leads(const struct unary_way *way);
 /* Asks the member at its own address, if that is due. An answer shows in its heard_ns. */
 void route_probe(struct conn *member);
 

@@ -55,7 +55,8 @@ struct unary {
     struct conn *dead_end; /* a proxy that has been of no use, or NULL */
     uint32_t dead_end_channel;
     bool was_forwarded;
-    bool planned; /* `legs` is filled */
+    bool looks_out; /* counted in client->lookout */
+    bool planned;   /* `legs` is filled */
     uint32_t legs_count, begun_count, ended_count;
     int64_t next_ns, interval_ns; /* when the next leg begins, and between two */
     struct leg legs[SERVERS_MAX];
@@ -121,12 +122,30 @@ static struct conn *server_of(const struct leg *l)
     return l->gateway != NULL ? l->gateway : l->conn;
 }
 
+static struct unary_way way_of(const struct leg *l)
+{
+    return (struct unary_way){l->conn, server_of(l), l->channel, l->gateway != NULL};
+}
+
+static enum route_user user_of(const struct leg *l)
+{
+    return l->unary->search.seeks_leader ? ROUTE_SESSION : ROUTE_CALL;
+}
+
 static void note_dead_end(const struct leg *l)
 {
     if (!server_of(l)->is_proxy)
         return;
     l->unary->dead_end = server_of(l);
     l->unary->dead_end_channel = l->channel;
+}
+
+static void note_turned_away(const struct leg *l)
+{
+    if (l->unary->found != NULL)
+        l->unary->found->turned_away_count++;
+    if (l->unary->search.redials)
+        conn_redial(server_of(l), l->channel);
 }
 
 static void leg_send(struct leg *l)
@@ -176,8 +195,8 @@ static void leg_reroute(struct leg *l, struct conn *gateway)
 /* After the end of its stream. False if there is no other way. */
 static bool leg_tries_other_way(struct leg *l)
 {
-    struct conn *gateway = l->may_detour ? route_after_end(l->conn, l->stream, ROUTE_CALL) : NULL;
-    if (l->gateway != NULL && route_was_declined(l->stream)) {
+    struct conn *gateway = l->may_detour ? route_after_end(l->conn, l->stream, user_of(l)) : NULL;
+    if (l->gateway != NULL && route_was_declined(l->stream) && !l->unary->search.seeks_leader) {
         note_dead_end(l);
         route_failed(l->conn);
     } else if (gateway == NULL) {
@@ -223,6 +242,7 @@ static void judge(struct leg *l)
     }
     if (refused != NULL) {
         note_dead_end(l);
+        note_turned_away(l);
         u->found->invalid_count += a != NULL && client_status_of(a) == ERR_INVALID;
         reason_add(u->found->why, l->conn->text, refused);
         coord__v1__answer__free_unpacked(a, NULL);
@@ -240,6 +260,10 @@ static void judge(struct leg *l)
 static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
     struct unary *u = l->unary;
+    if (u->search.seeks_leader) {
+        u->found->way = way_of(l);
+        u->found->is_unseen |= !stream_has_server(l->stream);
+    }
     if (failure == NULL) {
         conn_heard(server_of(l), l->channel);
         route_worked(l->conn, server_of(l));
@@ -282,6 +306,24 @@ static void leg_refused(struct leg *l, const char *why)
         l->unary->found->refusals_count++;
 }
 
+/* The stream has ended without an answer, and there is no other way. */
+static void leg_failed(struct leg *l, enum h2_outcome outcome, const char *why)
+{
+    struct unary *u = l->unary;
+    const struct unary_way way = way_of(l);
+    bool has_server = stream_has_server(l->stream);
+    if (outcome == H2_UNAUTHENTICATED)
+        leg_refused(l, why);
+    else if (u->search.seeks_leader)
+        route_dead_end(&way);
+    else if (has_server)
+        note_dead_end(l);
+    if (has_server || outcome == H2_UNAUTHENTICATED)
+        note_turned_away(l);
+    if (u->search.seeks_leader)
+        u->found->is_unseen = outcome == H2_REFUSED || route_was_declined(l->stream);
+}
+
 /* A survey reports who answers at a mapped address. */
 static void leg_choose_way(struct leg *l)
 {
@@ -289,7 +331,7 @@ static void leg_choose_way(struct leg *l)
     if (u->search.is_direct || u->search.finds_cell ||
         (l->conn->is_mapped && u->replies != NULL && u->legs_count > 1))
         return;
-    l->gateway = route_remembered(l->conn, ROUTE_CALL);
+    l->gateway = route_remembered(l->conn, user_of(l));
     l->may_detour = l->gateway == NULL;
     if (l->may_detour)
         l->detour_ns = route_wait_until(l->conn);
@@ -297,10 +339,13 @@ static void leg_choose_way(struct leg *l)
 
 static void leg_stop_waiting(struct leg *l)
 {
-    struct conn *gateway = route_after_wait(l->conn, l->stream, ROUTE_CALL);
+    struct conn *gateway = route_after_wait(l->conn, l->stream, user_of(l));
     l->detour_ns = NEVER_NS;
     if (gateway != NULL)
         leg_reroute(l, gateway);
+    else if (l->unary->search.seeks_leader && proxy_is_used(l->unary->client) &&
+             !stream_has_server(l->stream))
+        leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
 }
 
 static void leg_begin(struct unary *u, int64_t now)
@@ -319,12 +364,53 @@ static void leg_begin(struct unary *u, int64_t now)
     leg_send(l);
 }
 
+static int64_t leg_silent_since(const struct leg *l)
+{
+    return ns_max(l->begun_ns, stream_heard_ns(l->stream));
+}
+
 static int64_t leg_overdue_at(const struct leg *l)
 {
     int64_t silence_ns = ms_to_ns(l->unary->search.silence_ms);
     if (silence_ns == 0)
         return l->deadline_ns;
-    return ns_min(l->deadline_ns, ns_max(l->begun_ns, stream_heard_ns(l->stream)) + silence_ns);
+    return ns_min(l->deadline_ns, leg_silent_since(l) + silence_ns);
+}
+
+static void leg_time_out(struct leg *l)
+{
+    conn_unanswered(server_of(l), l->channel);
+    if (l->unary->search.seeks_leader) {
+        conn_failed(server_of(l));
+        l->unary->found->is_silent = true;
+    }
+    leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
+}
+
+/* For a call that can be repeated, what session_leader_watch.c and driver.c do for a silent
+ * session. Returns when to call it again, apart from news. */
+static int64_t leg_look_out(struct leg *l, int64_t now)
+{
+    struct unary *u = l->unary;
+    const char *leader;
+    int64_t at_ns =
+        leg_silent_since(l) + ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + u->client->round_trip_ms);
+    if (now < at_ns)
+        return at_ns;
+    if (!u->looks_out)
+        lookout_join(&u->client->lookout, l->conn);
+    u->looks_out = true;
+    u->found->term = lookout_term(&u->client->lookout, &leader);
+    if (u->found->term > u->search.after_term && strcmp(leader, l->conn->text) != 0)
+        u->found->successor = leader;
+    u->found->is_superseded = server_of(l)->superseded == l->channel;
+    if (u->found->successor != NULL || u->found->is_superseded) {
+        u->found->way = way_of(l);
+        reason_add(u->found->why, l->conn->text, stream_overdue(l->stream));
+        leg_drop(l);
+        u->ended_count++;
+    }
+    return NEVER_NS;
 }
 
 /* ---- all servers; the mutex is held ---- */
@@ -374,15 +460,15 @@ static int64_t advance(struct unary *u)
     if (!u->planned && !plan(u, now))
         return now < u->search.deadline_ns ? u->search.deadline_ns : 0;
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
-        if (l->stream != NULL && leg_overdue_at(l) <= now) {
-            conn_unanswered(server_of(l), l->channel);
-            leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
-        } else if (l->stream != NULL && l->detour_ns <= now) {
+        if (l->stream != NULL && leg_overdue_at(l) <= now)
+            leg_time_out(l);
+        else if (l->stream != NULL && l->detour_ns <= now)
             leg_stop_waiting(l);
-        }
     }
     while (u->begun_count < u->legs_count && u->next_ns <= now)
         leg_begin(u, now);
+    if (u->search.can_repeat && u->legs[0].stream != NULL)
+        at_ns = leg_look_out(&u->legs[0], now);
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++)
         if (l->stream != NULL)
             at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->detour_ns));
@@ -413,6 +499,8 @@ static void advance_or_finish(struct unary *u)
     }
     for (uint32_t i = 0; i < u->begun_count; i++)
         leg_drop(&u->legs[i]);
+    if (u->looks_out)
+        lookout_leave(&client->lookout);
     if (u->dead_end != NULL && (u->found != NULL ? u->found->answer == NULL : !u->was_forwarded))
         conn_misled(u->dead_end, u->dead_end_channel);
     explain_rest(u);
@@ -467,8 +555,8 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     } else {
         if (outcome == H2_OK)
             why = l->has_answer ? NULL : "the server ended the call without an answer";
-        else if (outcome == H2_UNAUTHENTICATED)
-            leg_refused(l, why);
+        else
+            leg_failed(l, outcome, why);
         leg_end(l, why, stream_cause(stream));
         advance_or_finish(u);
     }

@@ -7,6 +7,7 @@
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/session/session.h"
 
+struct conn;
 struct coord_client;
 
 struct unary_reply {
@@ -38,17 +39,40 @@ struct unary_search {
     const char *only; /* the one address to ask instead of the endpoints, or NULL */
     bool is_direct;   /* takes no gateway (route.h) */
     bool finds_cell;  /* does not wait for the cell to be found */
+    bool redials;     /* a server that turns the call away gets a new connection for the next */
+    /* With `only`: the caller goes on to other servers by itself, as a session does. So the call
+     * takes a session's routes, and ends when these fail. */
+    bool seeks_leader;
+    /* With that: the call also ends when it waits in silence, and a better connection stands, or
+     * another server leads in a later term than after_term. */
+    bool can_repeat;
+    uint64_t after_term;
+};
+/* Where a call or a session's stream went. */
+struct unary_way {
+    struct conn *target, *server; /* the second forwards to the first, or is the same */
+    uint32_t channel;             /* of `server` */
+    bool is_forwarded;
 };
 struct unary_found {
-    Coord__V1__Answer *answer; /* to be freed; NULL if there was none */
-    const char *address;       /* of the server that answered; valid until the client closes */
-    bool is_local;             /* with finds_cell: as from stream_is_local */
-    char why[DETAIL_BYTES];    /* if there was none */
-    unsigned cause;            /* of all calls that failed */
-    uint32_t refusals_count;   /* calls that ended as H2_UNAUTHENTICATED */
-    uint32_t invalid_count;    /* refused answers with ERR_INVALID */
-    uint32_t unknown_count;    /* servers that lack the cell that the client names */
-    char cells[DETAIL_BYTES];  /* the names that the last of them has */
+    Coord__V1__Answer *answer;  /* to be freed; NULL if there was none */
+    const char *address;        /* of the server that answered; valid until the client closes */
+    bool is_local;              /* with finds_cell: as from stream_is_local */
+    char why[DETAIL_BYTES];     /* if there was none */
+    unsigned cause;             /* of all calls that failed */
+    uint32_t refusals_count;    /* calls that ended as H2_UNAUTHENTICATED */
+    uint32_t invalid_count;     /* refused answers with ERR_INVALID */
+    uint32_t unknown_count;     /* servers that lack the cell that the client names */
+    char cells[DETAIL_BYTES];   /* the names that the last of them has */
+    uint32_t turned_away_count; /* calls that a server has refused, for whatever reason */
+
+    /* With seeks_leader. */
+    struct unary_way way;  /* zero if nobody was asked */
+    uint64_t term;         /* the last that the call has heard of, or 0 */
+    const char *successor; /* the leader of that term, if the call has ended for it; or NULL */
+    bool is_superseded;    /* the call has ended for a better connection */
+    bool is_silent;        /* it has timed out */
+    bool is_unseen;        /* no server has acted on it */
 };
 
 /* Any thread may begin, cancel or release, also under session.mutex. The request and the search
@@ -78,7 +102,7 @@ struct unary *unary_pause_begin(struct coord_client *client, int64_t until_ns, u
 void unary_cancel(struct unary *u);
 /* Gives the handle up, before, in or after `done`; does not cancel. Accepts NULL. */
 void unary_release(struct unary *u);
-/* The client has found its cell, or is closing. client.mutex is held. */
+/* The client has news of its cell, or is closing. client.mutex is held. */
 void unary_wake_all(struct coord_client *client);
 
 #endif

@@ -14,8 +14,6 @@
 #include "libcoord/src/witness/witness.h"
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
-/* An open is repeated sooner than this, so an older refusal does not explain a timeout. */
-enum { THROTTLED_RECENT_MS = CLIENT_SESSION_BACKOFF_MAX_MS + 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS };
 
 void random_fill(void *out, size_t length)
 {
@@ -224,7 +222,8 @@ static coord_error explain(struct coord_session *s, coord_error e)
         return fail(e, "the session has expired or does not exist, or the secret is wrong");
     if (e != COORD_ERR_TIMEOUT)
         return e;
-    if (s->throttled != NULL && now_ns() - s->throttled_ns < ms_to_ns(THROTTLED_RECENT_MS))
+    if (s->throttled != NULL &&
+        now_ns() - s->throttled_ns < ms_to_ns(CLIENT_SESSION_REFUSAL_RECENT_MS))
         return fail(COORD_ERR_THROTTLED, "%s", s->throttled);
     unreached_explain(s->client, s->why, detail);
     return fail(COORD_ERR_UNAVAILABLE, "%s", detail);

@@ -1,148 +1,274 @@
 /* sessionless.c - sends the requests of a handle without a session to the leader, one by one.
  *
- * A status request finds the leader first. So a write goes to one server only, and is sent again
- * only after a refusal. A read can be repeated, so it first tries the last known leader. */
+ * A request finds the leader as a session's Open does: session/leader_search.h chooses the servers
+ * and the pauses, io/route.h the way to each, and io/leader_watch.h ends the wait for a silent
+ * leader. The client remembers the leader for later requests and sessions.
+ *
+ * A read can be repeated, so it goes to each server itself. A write follows a status request that
+ * has found the leader, and is sent again only if it has certainly not been applied. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
+#include "libcoord/src/session/leader_search.h"
 
 enum {
-    PAUSE_MS = 100,
     TRANSFER_MS_MAX = 60000,
-    /* For a status; it doubles with each search. The others may elect while a dead machine is
-     * waited for. */
-    PROBE_MS = 300,
-    /* A load balancer may pass each call to the next server. It gets the request so often, and then
-     * the leader is searched again. */
+    /* As long as a session stays with a leader that leaves its calls unanswered. */
+    LEADER_SILENCE_MS = CLIENT_SESSION_PROBE_MS + CLIENT_SESSION_BEAT_TIMEOUT_MS,
+    /* A load balancer may pass each call to the next server. It gets a write so often, and then the
+     * leader is searched again. */
     PROXY_SENDS_MAX = 16,
 };
 
 struct sessionless {
     bool writes;
+    bool asks_status; /* the present attempt is a status request */
     uint32_t sends_left;
-    int64_t probe_ms;    /* the patience of the last search */
-    coord_error failure; /* of the last attempt, for the deadline */
-    char why[DETAIL_BYTES];
+    struct prng prng;
+    uint64_t term; /* the last news of a leader that was followed */
+    struct leader_search search;
+    /* For the deadline. */
+    char why[DETAIL_BYTES];     /* of the last server that gave no answer */
+    char refusal[DETAIL_BYTES]; /* of the last that put the request off */
+    coord_error refused_with;
+    int64_t refused_ns;
     size_t length;
     uint8_t request[]; /* a packed ExecuteRequest */
 };
 
-static call_step probe, requested;
-
-static coord_error try_again(struct call *c, coord_error failure, const char *why)
+void sessionless_free(struct sessionless *q)
 {
-    struct sessionless *q = c->sessionless;
-    /* An attempt that the deadline cut short knows less than the one before it. */
-    if (q->why[0] == '\0' || unary_wait_ms(c->deadline_ns, 1) > 0) {
-        q->failure = failure;
-        (void)snprintf(q->why, sizeof q->why, "%s", why);
-    }
-    return call_pause(c, PAUSE_MS, probe);
+    if (q != NULL)
+        leader_search_release(&q->search);
+    free(q);
+}
+
+/* ---- asking ---- */
+
+static call_step answered;
+
+static bool is_overdue(const struct call *c)
+{
+    return unary_wait_ms(c->deadline_ns, 1) <= 0;
+}
+
+static coord_error give_up(const struct call *c)
+{
+    const struct sessionless *q = c->sessionless;
+    char detail[DETAIL_BYTES];
+    if (q->refused_ns != 0 && now_ns() - q->refused_ns < ms_to_ns(CLIENT_SESSION_REFUSAL_RECENT_MS))
+        return fail(q->refused_with, "%s", q->refusal);
+    unreached_explain(c->client, q->why, detail);
+    return fail(COORD_ERR_TIMEOUT, "%s", detail);
 }
 
 /* A large answer on a slow link is awaited while bytes arrive. Other clients than short-lived ones
  * keep the usual limit too, because the traffic of their sessions could hide a lost call. */
-static struct unary_search only_at(const struct call *c, const char *address, int64_t silence_ms)
+static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *request,
+                               int64_t silence_ms)
 {
-    return (struct unary_search){.only = address,
-                                 .silence_ms = silence_ms,
-                                 .patience_ms = c->client->is_short_lived ? TRANSFER_MS_MAX : 0};
+    const struct sessionless *q = c->sessionless;
+    const struct unary_search at = {
+        .only = leader_search_address(&q->search),
+        .silence_ms = silence_ms,
+        .patience_ms = c->client->is_short_lived
+                           ? TRANSFER_MS_MAX
+                           : ns_max(silence_ms, client_patience_ms(c->client)),
+        .seeks_leader = true,
+        .can_repeat = q->asks_status || !q->writes,
+        .after_term = q->term,
+    };
+    return call_ask_first(c, request, at, answered);
 }
 
-/* To the server that answered last. */
-static coord_error send_request(struct call *c)
+static coord_error send_request(struct call *c, bool to_known_leader)
 {
     struct sessionless *q = c->sessionless;
+    int64_t silence_ms = q->search.timeout_ms;
+    if (q->writes)
+        silence_ms = client_patience_ms(c->client);
+    else if (to_known_leader)
+        silence_ms = ns_max(silence_ms, LEADER_SILENCE_MS + 3 * (int64_t)c->client->round_trip_ms);
     Coord__V1__ExecuteRequest *request =
         coord__v1__execute_request__unpack(NULL, q->length, q->request);
     CHECK(request != NULL);
-    q->sends_left--;
-    coord_error e = call_ask_first(
-        c, request, only_at(c, call_found(c)->address, client_patience_ms(c->client)), requested);
+    q->asks_status = false;
+    coord_error e = ask_current(c, request, silence_ms);
     coord__v1__execute_request__free_unpacked(request, NULL);
     return e;
 }
 
-static coord_error requested(struct call *c, coord_error e)
-{
-    const struct sessionless *q = c->sessionless;
-    const char *why = "cancelled";
-    const Coord__V1__Answer *a = e == COORD_OK ? call_reply(c, 0, &why) : NULL;
-    if (a == NULL && q->writes)
-        return fail(COORD_ERR_MAYBE_APPLIED, "%s", why);
-    if (e != COORD_OK)
-        return e;
-    if (a != NULL && client_status_of(a) == ERR_NOT_LEADER && q->sends_left > 0 &&
-        unary_wait_ms(c->deadline_ns, 1) > 0)
-        return send_request(c);
-    if (a == NULL || client_status_of(a) == ERR_NOT_LEADER)
-        return try_again(c, COORD_ERR_TIMEOUT, a == NULL ? why : "the leader has changed");
-    if (client_status_of(a) == ERR_THROTTLED)
-        return try_again(c, COORD_ERR_THROTTLED, a->message);
-    return call_take_answer(c, a, c->take);
-}
-
-static coord_error probed(struct call *c, coord_error e)
+/* A redirect may name a member that the client does not know. Its status has the member list. */
+static coord_error attempt(struct call *c)
 {
     struct sessionless *q = c->sessionless;
-    const char *why;
+    if (is_overdue(c))
+        return give_up(c);
+    const struct conn *server = conn_get(c->client, leader_search_address(&q->search));
+    q->sends_left = server != NULL && server->is_proxy && q->writes ? PROXY_SENDS_MAX - 1 : 0;
+    q->asks_status = q->writes || (server != NULL && server->member == 0 && !server->is_proxy);
+    if (q->asks_status)
+        return ask_current(c, unary_status_request(), q->search.timeout_ms);
+    return send_request(c, server != NULL && conn_is_leader(server));
+}
+
+static coord_error resume(struct call *c, coord_error e)
+{
+    if (e != COORD_OK)
+        return e;
+    leader_search_resume(&c->sessionless->search, now_ns());
+    return attempt(c);
+}
+
+static coord_error pause_until(struct call *c, call_step *next)
+{
+    struct sessionless *q = c->sessionless;
+    int64_t pause_ms = leader_search_pause(&q->search, &q->prng) / NS_PER_MS;
+    return call_pause(c, ns_max(unary_wait_ms(c->deadline_ns, pause_ms), 0), next);
+}
+
+static coord_error go_on(struct call *c, bool has_next)
+{
+    if (!has_next)
+        return pause_until(c, resume);
+    return attempt(c);
+}
+
+static coord_error repeat(struct call *c, coord_error e)
+{
+    return e != COORD_OK ? e : attempt(c);
+}
+
+/* ---- outcomes ---- */
+
+static coord_error unanswered(struct call *c, const struct unary_found *found)
+{
+    struct sessionless *q = c->sessionless;
+    if (q->writes && !q->asks_status && !found->is_unseen)
+        return fail(COORD_ERR_MAYBE_APPLIED, "%s", found->why);
+    /* An attempt that the deadline cut short knows less than the one before it. */
+    if (q->why[0] == '\0' || !is_overdue(c))
+        (void)snprintf(q->why, sizeof q->why, "%s", found->why);
+    if (is_overdue(c))
+        return give_up(c);
+    if (found->is_superseded)
+        return attempt(c);
+    if (found->way.target != NULL)
+        conn_leads_not(found->way.target);
+    if (found->successor != NULL && leader_search_move(&q->search, found->successor, false))
+        return attempt(c);
+    bool proxied = found->way.server != NULL && found->way.server->is_proxy;
+    if (found->is_silent)
+        leader_search_timed_out(&q->search, proxied && found->is_unseen);
+    int64_t avoid_ms = found->is_silent && !proxied
+                           ? CLIENT_SESSION_SUSPECT_MS + (int64_t)c->client->round_trip_ms
+                           : CLIENT_SESSION_REFUSED_MS;
+    return go_on(c, leader_search_lost(&q->search, now_ns(), avoid_ms));
+}
+
+static coord_error redirected(struct call *c, const struct unary_way *way, const char *address)
+{
+    const char *leader;
+    bool has_next = leader_search_redirect(&c->sessionless->search, now_ns(), address,
+                                           way->server->is_proxy, &leader);
+    conn_leads_not(way->target);
+    if (!way->is_forwarded || leader[0] != '\0')
+        unreached_note_leader(c->client, leader);
+    if (leader[0] == '\0')
+        route_dead_end(way);
+    return go_on(c, has_next);
+}
+
+static coord_error status_answered(struct call *c, const struct unary_way *way,
+                                   const Coord__V1__Answer *a)
+{
+    if (member_is_no_leader(a) != NULL)
+        return redirected(c, way,
+                          a->body_case == COORD__V1__ANSWER__BODY_MEMBER
+                              ? status_leader_address(a->member)
+                              : NULL);
+    route_leads(way);
+    return is_overdue(c) ? give_up(c) : send_request(c, true);
+}
+
+/* The cell is overloaded, or waits after a recovery. It has not acted on the request. */
+static coord_error put_off(struct call *c, const Coord__V1__Answer *a)
+{
+    struct sessionless *q = c->sessionless;
+    q->refused_with = (coord_error)client_status_of(a);
+    q->refused_ns = now_ns();
+    (void)snprintf(q->refusal, sizeof q->refusal, "%s", a->message);
+    if (client_status_of(a) == ERR_THROTTLED)
+        return pause_until(c, repeat);
+    return go_on(c, leader_search_lost(&q->search, now_ns(), CLIENT_SESSION_REFUSED_MS));
+}
+
+static coord_error answered(struct call *c, coord_error e)
+{
+    struct sessionless *q = c->sessionless;
+    if (e != COORD_OK)
+        return q->writes && !q->asks_status ? fail(COORD_ERR_MAYBE_APPLIED, "cancelled") : e;
+    const struct unary_found *found = call_found(c);
+    const Coord__V1__Answer *a = found->answer;
+    q->term = found->term > q->term ? found->term : q->term;
+    if (a == NULL)
+        return unanswered(c, found);
+    if (q->asks_status)
+        return status_answered(c, &found->way, a);
+    switch (client_status_of(a)) {
+    case ERR_NOT_LEADER:
+        if (q->sends_left == 0 || is_overdue(c))
+            return redirected(c, &found->way, a->message);
+        q->sends_left--;
+        return send_request(c, true);
+    case ERR_THROTTLED:
+    case ERR_UNAVAILABLE:
+        return put_off(c, a);
+    default:
+        route_leads(&found->way);
+        return call_take_answer(c, a, c->take);
+    }
+}
+
+/* ---- beginning ---- */
+
+static void locate(void *context, const struct client_session_config *config)
+{
+    struct sessionless *q = context;
+    leader_search_init(&q->search, config, &q->prng);
+    q->term = config->term;
+}
+
+/* A client that was opened without waiting knows neither its members nor its kind of cell yet. */
+static coord_error begin(struct call *c, coord_error e)
+{
     if (e == COORD_OK)
         e = op_unless(client_kind(c->client)->no_sessionless);
     if (e != COORD_OK)
         return e;
-    if (call_reply(c, 0, &why) == NULL || unary_wait_ms(c->deadline_ns, 1) <= 0) {
-        char reason[DETAIL_BYTES];
-        unreached_explain(c->client, "", reason);
-        return try_again(c, COORD_ERR_TIMEOUT, reason);
-    }
-    const struct conn *server = conn_get(c->client, call_found(c)->address);
-    q->sends_left = server != NULL && server->is_proxy ? PROXY_SENDS_MAX : 1;
-    return send_request(c);
-}
-
-static int64_t first_patience_ms(const struct call *c)
-{
-    return PROBE_MS + 3 * (int64_t)c->client->round_trip_ms;
-}
-
-static coord_error probe(struct call *c, coord_error e)
-{
-    struct sessionless *q = c->sessionless;
-    if (e != COORD_OK)
-        return e;
-    if (q->why[0] != '\0' && unary_wait_ms(c->deadline_ns, 1) <= 0)
-        return fail(q->failure, "%s", q->why);
-    q->probe_ms =
-        ns_min(ns_max(2 * q->probe_ms, first_patience_ms(c)), client_patience_ms(c->client));
-    return call_ask_first(
-        c, unary_status_request(),
-        (struct unary_search){.patience_ms = q->probe_ms, .refuses = member_is_no_leader}, probed);
-}
-
-static coord_error guessed(struct call *c, coord_error e)
-{
-    const char *why;
-    const Coord__V1__Answer *a = e == COORD_OK ? call_reply(c, 0, &why) : NULL;
-    return a == NULL || client_status_of(a) == ERR_NOT_LEADER ? probe(c, e) : requested(c, e);
+    if (!client_has_cell(c->client))
+        return is_overdue(c)
+                   ? give_up(c)
+                   : call_ask_first(c, unary_status_request(), (struct unary_search){0}, begin);
+    if (!client_locate(c->client, locate, c->sessionless))
+        return fail(COORD_ERR_CANCELLED, "the client is closed");
+    return resume(c, COORD_OK);
 }
 
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes)
 {
-    free(c->sessionless);
+    sessionless_free(c->sessionless);
     struct sessionless *q = c->sessionless =
         check_calloc(1, sizeof *q + coord__v1__execute_request__get_packed_size(request));
     q->writes = writes;
     q->length = coord__v1__execute_request__pack(request, q->request);
-    pthread_mutex_lock(&c->client->mutex);
-    const struct conn *leader = c->client->leader;
-    pthread_mutex_unlock(&c->client->mutex);
-    if (writes || leader == NULL || client_kind(c->client)->no_sessionless != NULL)
-        return probe(c, COORD_OK);
-    return call_ask_first(c, request, only_at(c, leader->text, first_patience_ms(c)), guessed);
+    prng_init(&q->prng, (uint64_t)now_ns());
+    return begin(c, COORD_OK);
 }
 
 static bool is_administrative(const Coord__V1__Write *w)

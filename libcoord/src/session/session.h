@@ -66,8 +66,11 @@ enum {
     CLIENT_SESSION_BACKOFF_MAX_MS = 500,
     CLIENT_SESSION_BEGIN_TIMEOUT_MS = 1000,     /* for Open or Attach to be answered; doubles ... */
     CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS = 8000, /* ... to this, until one was */
-    CLIENT_SESSION_BEAT_RETRY_MS = 500,         /* a KeepAlive unanswered is sent again */
-    CLIENT_SESSION_BEAT_TIMEOUT_MS = 1200,      /* then the server counts as stopped */
+    /* A refused request is repeated sooner, so an older refusal does not explain a timeout. */
+    CLIENT_SESSION_REFUSAL_RECENT_MS =
+        CLIENT_SESSION_BACKOFF_MAX_MS + 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS,
+    CLIENT_SESSION_BEAT_RETRY_MS = 500,    /* a KeepAlive unanswered is sent again */
+    CLIENT_SESSION_BEAT_TIMEOUT_MS = 1200, /* then the server counts as stopped */
     /* Of these three a short lease allows less: the fraction of the ttl below. A KeepAlive
      * is sent a third of the ttl after the last; with a sixth for no answer, half of the
      * lease is left to find the leader that follows, and no jeopardy comes of it. */

@@ -156,8 +156,8 @@ struct client_session {
 
     enum client_link link;
     uint64_t link_number;
-    int64_t link_since_ns;    /* CONNECT */
-    int64_t retry_at_ns;      /* of CLIENT_LINK_NONE */
+    int64_t link_since_ns; /* CONNECT */
+    int64_t retry_at_ns;   /* of CLIENT_LINK_NONE */
     uint32_t round_trip_ms;
 
     int64_t beat_at_ns;       /* the next KeepAlive */

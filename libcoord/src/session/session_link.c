@@ -124,7 +124,7 @@ void client_link_attached(struct client_session *s)
     s->link = CLIENT_LINK_ATTACHED;
     leader_search_found(&s->search, s->proxied);
     s->search.timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
-                                                  CLIENT_SESSION_BEGIN_TIMEOUT_PART);
+                                                   CLIENT_SESSION_BEGIN_TIMEOUT_PART);
     /* An Attach that is given up still takes its place in the log, and voids the next one's. */
     while (s->has_jury && s->search.timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS &&
            ms_to_ns(s->search.timeout_ms) < 2 * (s->now_ns - s->link_since_ns))

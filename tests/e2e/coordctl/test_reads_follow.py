@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Commands without a session find the leader as sessions do, and stay with it."""
+
+import signal
+import unittest
+
+from support import cell, metrics, outside, release
+
+FOLDERS = 900  # a walk of more than 1,000 requests opens a session
+
+
+def fill(own, count):
+    own.ok("import", input="".join(f'{{"path":"/app/{n}/k","content":""}}\n' for n in range(count)))
+
+
+class Follow(unittest.TestCase):
+    def test_a_silent_leader_costs_a_listing_one_pause(self):
+        own = self.enterContext(metrics.Plain(3))
+        fill(own, 3 * FOLDERS)
+
+        def interrupted_listing():
+            leader = own.leader()
+            before = metrics.scrape(leader)['coord_requests_total{kind="read"}']
+            command = self.enterContext(own.begin("--endpoints", f"{leader.address},{own.endpoints}", "ls", "-R", "/app"))
+            cell.until(lambda: metrics.scrape(leader)['coord_requests_total{kind="read"}'] > before + 10, 10, "it has begun")
+            command.process.send_signal(signal.SIGSTOP)
+            return command.process.poll() is None and (leader, command)
+        leader, command = cell.until(interrupted_listing, 20, "a listing is under way")
+        leader.pause()
+        command.signal(signal.SIGCONT)
+        self.assertEqual(command.wait(), 0, command.complained())  # too short for a pause in each request
+        self.assertEqual(len(command.lines()), 2 * 3 * FOLDERS)
+
+    def test_they_keep_the_connection_on_which_a_balancer_has_met_a_leader_of_0_4(self):
+        release.V0_4.build()
+        own = self.enterContext(cell.Cell(3, program=release.V0_4.coordd, options=cell.STEADY))
+        fill(own, FOLDERS)
+        port = cell.free_ports(1)
+        self.enterContext(outside.running_balancer("nginx", own.top, port, own.endpoints.split(",")))
+        env = {**own.environment(), **outside.only(port, self.enterContext(outside.black_hole()))}
+        for words in 3 * (["export", "/app"], ["ls", "-R", "/app"]):
+            done = cell.run([cell.COORDCTL, *words], 10, env=env)
+            self.assertEqual((done.returncode, done.stdout), (0, own.ok(*words)), done.stderr)
+
+    def test_a_read_waits_until_a_recovered_cell_serves(self):
+        own = self.enterContext(cell.Cell(1))
+        own.kill_all()
+        done = cell.run([cell.COORDD, "recover", "--force", "--dir", own.servers[0].directory])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        own.servers[0].start()
+        own.ok("status")
+        patient = self.enterContext(own.begin("--deadline", "2m", "get", "/ready"))
+        hasty = own.ctl("--deadline", "1s", "get", "/ready")
+        self.assertEqual(hasty.returncode, 69)
+        self.assertIn("restored or recovered", hasty.stderr)
+        self.assertIn("restored or recovered", own.ctl("--deadline", "10m", "top", "--count", "1", "--json").stdout)
+        self.assertIsNone(patient.process.poll(), patient.complained())
+        if cell.FULL:  # the wait takes a minute
+            self.assertEqual(patient.wait(60), 0, patient.complained())
+            self.assertEqual(patient.lines(), ["1"])
+
+
+if __name__ == "__main__":
+    cell.main()
