@@ -2,7 +2,7 @@
  * only door for others.
  *
  *   session.c         the step, states and belief
- *   session_link.c    finding the leader, Open and Attach, KeepAlives
+ *   session_link.c    staying with the leader, Open and Attach, KeepAlives
  *   session_leader_watch.c leaving a silent leader for its successor
  *   session_call.c    writes and reads: taking in, letting go
  *   session_send.c    ... sending, and sending again
