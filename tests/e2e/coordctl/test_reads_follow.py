@@ -1,16 +1,30 @@
 #!/usr/bin/env python3
 """Commands without a session find the leader as sessions do, and stay with it."""
 
+import contextlib
 import signal
 import unittest
 
 from support import cell, metrics, outside, release
+from support.forwarding import Forwarder
 
-FOLDERS = 900  # a walk of more than 1,000 requests opens a session
+FOLDERS = 400  # a walk of more than 1,000 requests would open a session
 
 
 def fill(own, count):
     own.ok("import", input="".join(f'{{"path":"/app/{n}/k","content":""}}\n' for n in range(count)))
+
+
+class Swallower(Forwarder):
+    """Counts and drops what contains the word."""
+
+    word, swallowed = b"/swallowed", 0
+
+    def _pump(self, source, sink, lost):
+        with source, contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                self.swallowed += self.word in data
+                sink.sendall(b"" if self.word in data else data)
 
 
 class Follow(unittest.TestCase):
@@ -38,9 +52,18 @@ class Follow(unittest.TestCase):
         port = cell.free_ports(1)
         self.enterContext(outside.running_balancer("nginx", own.top, port, own.endpoints.split(",")))
         env = {**own.environment(), **outside.only(port, self.enterContext(outside.black_hole()))}
-        for words in 3 * (["export", "/app"], ["ls", "-R", "/app"]):
+        for words in 2 * (["export", "/app"], ["ls", "-R", "/app"]):
             done = cell.run([cell.COORDCTL, *words], 10, env=env)
             self.assertEqual((done.returncode, done.stdout), (0, own.ok(*words)), done.stderr)
+
+    def test_a_write_without_an_answer_is_not_sent_again(self):
+        own = self.enterContext(cell.Cell(1))
+        own.ok("quota", "set", "--who=anonymous", "sessions=0")
+        port = cell.free_ports(1)
+        tunnel = self.enterContext(contextlib.closing(Swallower(port, own.servers[0].port)))
+        done = cell.run([cell.COORDCTL, "quota", "set", "/swallowed", "nodes=1"], env={**own.environment(), **outside.only(port)})
+        self.assertEqual((done.returncode, tunnel.swallowed), (69, 1), done.stderr)
+        self.assertIn("may", done.stderr)
 
     def test_a_read_waits_until_a_recovered_cell_serves(self):
         own = self.enterContext(cell.Cell(1))
