@@ -162,6 +162,7 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_command_wait_async(o->command, DEADLINE_MS, on_done, NULL));
     DONE(coord_command_signal(o->command, 9));
     NOTHING(coord_command_survivor(o->command) == 0);
+    NOTHING(coord_command_killed_session(o->command, 0, NULL) == 0);
     NOTHING(coord_lock_lost(o->lock));
 }
 

@@ -868,10 +868,12 @@ typedef struct coord_command_options {
      * as well, also those that the guardian had not seen yet. */
     bool reaps;
     bool ignores_sigchld; /* the command ignores SIGCHLD; it inherits other ignored signals */
+    uint64_t flags;       /* COORD_COMMAND_NO_DAEMONS or 0 */
 } coord_command_options;
-#define COORD_COMMAND_OPTIONS_INIT                                \
-    {                                                             \
-        sizeof(coord_command_options), false, false, false, false \
+enum { COORD_COMMAND_NO_DAEMONS = 1 }; /* daemons end with the command, too */
+#define COORD_COMMAND_OPTIONS_INIT                                   \
+    {                                                                \
+        sizeof(coord_command_options), false, false, false, false, 0 \
     }
 
 typedef enum coord_command_cause {
@@ -890,11 +892,10 @@ typedef struct coord_command_end {
 } coord_command_end;
 
 /* Runs a command as `coordctl lock` does: it and its descendants are dead before another client
- * gets the lock, even if this process is killed, stopped or cut off. Daemons, which have their own
- * session and have lost their parent, are spared. So is every other session if the command exits by
- * itself. It has COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
- * COORD_LOCK_SEQUENCERS with a line for each path of coord_lock_acquire_all. Does not wait for the
- * cell; uses one thread.
+ * gets the lock, even if this process is killed, stopped or cut off. A daemon is spared: a process
+ * in another Unix session whose launcher has ended by itself while the lock was held. The command
+ * has COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and COORD_LOCK_SEQUENCERS with a
+ * line for each path of coord_lock_acquire_all. Does not wait for the cell; uses one thread.
  * @lock     of a session with lets_go_late. Close the command before releasing the lock or closing
  *           the session; otherwise it is killed, but possibly after the next grant.
  * @argv     ends with NULL; argv[0] is searched in PATH.
@@ -914,6 +915,14 @@ COORD_API void coord_command_signal(coord_command *command, int signal_number);
 /* Returns the pid of a process of the command that had to end but may not be signalled, or 0 if
  * there was none. Such a process runs as another user. The command has not ended while it lives. */
 COORD_API int coord_command_survivor(const coord_command *command);
+enum { COORD_KILLED_SESSIONS_MAX = 1024 }; /* further ones are killed, but not listed */
+/* Returns the id of a Unix session, other than the command's own, that was killed with the command.
+ * Returns 0 after the last one, and until the command has ended.
+ * @index     counts from 0.
+ * @ret_name  gets the name of one of its processes, borrowed until coord_command_close; may be
+ * NULL. */
+COORD_API int coord_command_killed_session(const coord_command *command, size_t index,
+                                           const char **ret_name);
 /* Frees the command. If it still runs, kills it and blocks until it is dead. */
 COORD_API void coord_command_close(coord_command *command);
 

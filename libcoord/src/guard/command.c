@@ -118,6 +118,18 @@ int coord_command_survivor(const coord_command *m)
     return m != NULL ? atomic_load(&m->guard.survivor) : 0;
 }
 
+int coord_command_killed_session(const coord_command *m, size_t index, const char **ret_name)
+{
+    if (m == NULL || !session_is_usable(m->session))
+        return 0;
+    pthread_mutex_lock(&m->session->mutex);
+    const struct guard_killed *killed = m->end.size != 0 ? guard_killed_at(&m->guard, index) : NULL;
+    pthread_mutex_unlock(&m->session->mutex);
+    if (killed != NULL && ret_name != NULL)
+        *ret_name = killed->name;
+    return killed != NULL ? killed->report & GUARD_REPORT_ID_MASK : 0;
+}
+
 /* ---- running ---- */
 
 static void *supervise(void *context)
@@ -235,6 +247,8 @@ coord_error coord_command_start(const coord_lock *lock, char *const *argv,
     coord_error e = check(lock, argv);
     if (e == COORD_OK && options->size != sizeof *options)
         e = fail(COORD_ERR_INVALID, "options: size does not match coord_command_options");
+    if (e == COORD_OK && (options->flags & ~(uint64_t)COORD_COMMAND_NO_DAEMONS) != 0)
+        e = fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
     if (e != COORD_OK)
         return e;
     struct coord_command *m = check_calloc(1, sizeof *m);

@@ -21,25 +21,26 @@ void job_release(struct job *job)
 {
     pid_set_release(&job->sessions);
     pid_set_release(&job->pinned);
+    pid_set_release(&job->hung_up);
     pid_set_release(&job->daemons);
 }
 
-void job_pin(struct job *job)
+void job_pin(const struct job *job, struct pid_set *pins)
 {
     pid_t session;
     for (size_t i = 0; (session = pid_set_at(&job->sessions, i)) != 0; i++)
-        pid_set_add(&job->pinned, session);
+        pid_set_add(pins, session);
 }
 
 /* A daemon could get the number of a session that has ended. */
-static void unpin_ended(struct job *job)
+static void unpin_ended(const struct job *job, struct pid_set *pins)
 {
     pid_t session;
-    for (size_t i = 0; (session = pid_set_at(&job->pinned, i)) != 0;) {
+    for (size_t i = 0; (session = pid_set_at(pins, i)) != 0;) {
         if (pid_set_has(&job->sessions, session) || getsid(session) == session)
             i++;
         else
-            pid_set_remove(&job->pinned, session);
+            pid_set_remove(pins, session);
     }
 }
 
@@ -62,27 +63,24 @@ static void recognize(struct process *p, const struct process *parent, const str
     p->is_nested = parent != NULL && (parent->is_guardian || parent->is_nested);
 }
 
-static bool belongs(const struct process *p, const struct process *parent, const struct job *job,
-                    enum job_rule rule)
+static bool belongs(const struct process *p, const struct process *parent, const struct job *job)
 {
-    if (p->session == job->session || pid_set_has(&job->sessions, p->session))
+    if (p->session == job->session || pid_set_has(&job->sessions, p->session) ||
+        pid_set_has(&job->pinned, p->session) || pid_set_has(&job->hung_up, p->session))
         return true;
-    if (pid_set_has(&job->pinned, p->session))
-        return true;
-    if (rule == JOB_ALL_BUT_DAEMONS)
+    if (job->is_closed)
         return !pid_set_has(&job->daemons, p->session) && (parent == NULL || parent->is_in_job);
     /* A guardian adopts the daemons of its job. */
-    return parent != NULL && parent->is_in_job && !parent->is_guardian &&
-           (rule != JOB_NO_OTHERS || p->is_guardian);
+    return parent != NULL && parent->is_in_job && !parent->is_guardian;
 }
 
 /* True if it added any. An orphan may be listed before the process that attaches its session. */
-static bool add_to_job(const struct census *c, struct job *job, enum job_rule rule)
+static bool add_to_job(const struct census *c, struct job *job)
 {
     struct process *p;
     bool added = false;
     for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
-        if (!p->is_in_job && !p->is_exempt && belongs(p, census_at(c, p->parent), job, rule)) {
+        if (!p->is_in_job && !p->is_exempt && belongs(p, census_at(c, p->parent), job)) {
             p->is_in_job = added = true;
             pid_set_add(&job->sessions, p->session);
         }
@@ -99,23 +97,29 @@ static bool is_awaited(const struct process *p)
     return p->is_in_job && !p->is_nested;
 }
 
-void descendants_sort(struct descendants *d, struct job *job, enum job_rule rule)
+void descendants_sort(struct descendants *d, struct job *job, bool is_ending)
 {
     const struct census *c = &d->census;
     struct process *p;
-    if (rule != JOB_ATTACHED_OR_SEEN)
+    if (!c->has_gaps) /* else the parent that attaches a session may be missing */
         pid_set_release(&job->sessions);
     for (size_t i = 0; (p = census_at(c, i)) != NULL; i++)
         recognize(p, census_at(c, p->parent), job);
-    while (add_to_job(c, job, rule))
+    while (add_to_job(c, job))
         continue;
-    unpin_ended(job);
+    unpin_ended(job, &job->pinned);
+    unpin_ended(job, &job->hung_up);
     d->are_dead = !c->has_gaps;
     for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
-        if (p->is_guardian && is_awaited(p) && rule != JOB_ATTACHED)
+        if (p->is_guardian && is_awaited(p) && is_ending)
             kill(p->pid, SIGCONT);
         d->are_dead &= !is_awaited(p);
     }
+}
+
+bool descendant_is_signalled(const struct process *p)
+{
+    return p->is_in_job && !p->is_guardian && !p->is_nested;
 }
 
 /* Only a signal to a group also reaches a child that is being forked. */
@@ -124,8 +128,7 @@ pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped)
     const struct process *p;
     pid_t survivor = 0;
     for (size_t i = 0; (p = census_at(&d->census, i)) != NULL; i++) {
-        if (!p->is_in_job || p->is_guardian || p->is_nested || p->group == skipped ||
-            p->pid == skipped)
+        if (!descendant_is_signalled(p) || p->group == skipped || p->pid == skipped)
             continue;
         if (number == SIGKILL && descendant_owns_group(p))
             kill(-p->group, number);

@@ -1,7 +1,8 @@
 /* descendants.h - which descendants of a subreaper belong to a command's job (decision 67).
  *
- * The job is the command's session (setsid(2)), and each session that has a child of one of the
- * job's processes. The other descendants are daemons.
+ * The job is the command's session (setsid(2)), each session that has a child of one of the job's
+ * processes, and the pinned sessions: those that a signal may have orphaned. The other descendants
+ * are daemons. In a closed job, no further session becomes one.
  *
  * The guardian of a nested `coordctl lock` is only continued and waited for: it ends its own job
  * once its coordctl is dead. So does the init of a contained command, which has the guardian's
@@ -12,25 +13,18 @@
 #include "libcoord/src/guard/pid_set.h"
 #include "libcoord/src/guard/process_list.h"
 
-/* Which sessions, besides the command's, belong to the job. */
-enum job_rule {
-    JOB_ATTACHED,         /* those with a parent in the job */
-    JOB_ATTACHED_OR_SEEN, /* also those of the last search, whose parents may just have been killed
-                           */
-    JOB_ALL_BUT_DAEMONS,  /* the job is being ended, so losing a parent no longer detaches */
-    JOB_NO_OTHERS,        /* only pinned ones: the command has ended by itself */
-};
-
 struct job {
     pid_t session;           /* of the command */
     pid_t spared_group;      /* is left out with its descendants; -1: none */
     struct pid_set sessions; /* of the job, at the last search */
     struct pid_set pinned;   /* sessions that no longer need a parent in the job */
+    struct pid_set hung_up;  /* the same, but the owner may release them */
     struct pid_set daemons;  /* their sessions; the owner of the job maintains them */
+    bool is_closed;
 };
 void job_release(struct job *job);
-/* Pins the sessions of the last search, before a signal that may kill their parents. */
-void job_pin(struct job *job);
+/* Adds the sessions of the last search to `pins`, before a signal that may end their parents. */
+void job_pin(const struct job *job, struct pid_set *pins);
 
 struct descendants {
     struct census census; /* parents first */
@@ -40,8 +34,11 @@ struct descendants {
 /* For a subreaper that reaps its children between calls. The search stops at `until_ns` of
  * CLOCK_BOOTTIME. census_release follows. */
 void descendants_find(struct descendants *d, int64_t until_ns);
-/* Decides which of them belong to the job. The functions below need that. */
-void descendants_sort(struct descendants *d, struct job *job, enum job_rule rule);
+/* Decides which of them belong to the job. The functions below need that. With `is_ending`,
+ * stopped nested guardians are continued. */
+void descendants_sort(struct descendants *d, struct job *job, bool is_ending);
+/* Whether descendants_signal reaches the process. */
+bool descendant_is_signalled(const struct process *p);
 /* Signals the job, except nested guardians, their jobs, and the process and the group `skipped`
  * (-1: none). Returns a living process that we may not signal, or 0. */
 pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped);

@@ -18,12 +18,13 @@ static bool is_gone(pid_t group)
 }
 
 /* The command has its own limit already. */
-static bool may_open(int descriptors_count)
+bool descriptors_spare_above(int descriptor)
 {
     struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || (rlim_t)descriptors_count <= files.rlim_cur)
+    rlim_t needed = (rlim_t)descriptor + SPARE_DESCRIPTORS;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || needed <= files.rlim_cur)
         return true;
-    files.rlim_cur = (rlim_t)descriptors_count;
+    files.rlim_cur = needed;
     return setrlimit(RLIMIT_NOFILE, &files) == 0;
 }
 
@@ -36,10 +37,13 @@ static struct group_tie *tie_for(struct group_ties *ties, pid_t group)
     for (struct group_tie *t = ties->list; t < end; t++)
         if (t->group == 0 || is_gone(t->group))
             return t;
-    if (ties->count > 0 && !may_open(end[-1].ends[1] + SPARE_DESCRIPTORS))
-        return NULL;
     if (ties->count == GROUP_TIES_MAX || pipe2(end->ends, O_CLOEXEC) != 0)
         return NULL;
+    if (ties->count > 0 && !descriptors_spare_above(end->ends[1])) {
+        close(end->ends[0]);
+        close(end->ends[1]);
+        return NULL;
+    }
     (void)fcntl(end->ends[0], F_SETPIPE_SZ, 1); /* a user's pipes share a budget */
     ties->count++;
     return end;
@@ -64,7 +68,7 @@ bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number)
 void group_untie(struct group_ties *ties, pid_t group)
 {
     for (struct group_tie *t = ties->list; t < ties->list + ties->count; t++) {
-        if (t->group != group)
+        if (t->group != group && group != GROUP_ALL)
             continue;
         (void)fcntl(t->ends[0], F_SETFL, 0);
         (void)fcntl(t->ends[1], F_SETFL, 0);

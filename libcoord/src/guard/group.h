@@ -24,7 +24,11 @@ struct group_ties {
  * parent-death signal reaches one process only, and is lost if another of its threads calls exec.
  * False if the system refuses. */
 bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number);
+enum { GROUP_ALL = -1 };
 /* Undoes that, if the group is tied. */
 void group_untie(struct group_ties *ties, pid_t group);
+
+/* Whether enough descriptors for a search are left above this one. Raises the limit for that. */
+bool descriptors_spare_above(int descriptor);
 
 #endif

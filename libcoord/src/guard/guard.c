@@ -23,7 +23,7 @@
 
 enum {
     NUMBER_BYTES = 24,
-    FLAGS_BYTES = 4 + NUMBER_BYTES,
+    FLAGS_BYTES = 5 + NUMBER_BYTES,
     CLEAR_POLL_MS = 5,
     CLEAR_MS_MAX = 100, /* at a time */
 };
@@ -97,6 +97,8 @@ static int spawn_with(struct guard *g, int orders, int report, char *const *argv
         flags[flags_count++] = GUARDIAN_CONTAIN;
     if (g->options.ignores_sigchld)
         flags[flags_count++] = GUARDIAN_NO_CHLD;
+    if ((g->options.flags & COORD_COMMAND_NO_DAEMONS) != 0)
+        flags[flags_count++] = GUARDIAN_CLOSED;
     if (g->witness >= 0)
         snprintf(flags + flags_count, NUMBER_BYTES, "%c%d", GUARDIAN_WITNESS, g->witness);
 
@@ -129,6 +131,7 @@ void guard_release(struct guard *guard)
     descriptor_close(guard->orders[1]);
     descriptor_close(guard->report);
     job_release(&guard->job);
+    buffer_release(&guard->killed);
 }
 
 /* A process inherits children through exec, and adopts the daemons of its earlier commands. */
@@ -162,6 +165,7 @@ int guard_start(struct guard *ret, char *const *argv, const coord_command_option
                           .options = *options,
                           .report = report[0],
                           .witness = witness,
+                          .job.is_closed = true,
                           .has_terminal = options->foreground && owns_terminal()};
     if (options->reaps)
         spare_present_descendants(&ret->job);
@@ -179,19 +183,42 @@ void guard_order(const struct guard *guard, const struct guard_order *order)
         return; /* it does not read: the last order it had holds */
 }
 
+const struct guard_killed *guard_killed_at(const struct guard *guard, size_t index)
+{
+    const struct guard_killed *all = (const void *)guard->killed.data;
+    return index < guard->killed.length / sizeof(*all) ? &all[index] : NULL;
+}
+
+static void note_killed(struct guard *guard, pid_t session, const char name[PROCESS_NAME_BYTES])
+{
+    struct guard_killed killed = {.report = GUARD_REPORT_KILLED + session};
+    size_t count = 0;
+    for (; guard_killed_at(guard, count) != NULL; count++)
+        if (guard_killed_at(guard, count)->report == killed.report)
+            return;
+    memcpy(killed.name, name, sizeof(killed.name) - 1);
+    if (count < COORD_KILLED_SESSIONS_MAX)
+        buffer_put(&guard->killed, &killed, sizeof(killed));
+}
+
 /* True if none was alive. Our own group has the children that this process had before its exec. */
 static bool kill_adopted(struct guard *guard)
 {
     struct descendants d;
-    child_reap_others(0);
+    const struct process *p;
     guard->job.session = guard->has_terminal ? getsid(0) : guard->pid;
     guard->job.spared_group = getpgrp();
     descendants_find(&d, NEVER_NS);
-    descendants_sort(&d, &guard->job, JOB_ALL_BUT_DAEMONS);
+    descendants_sort(&d, &guard->job, true);
+    for (size_t i = 0; (p = census_at(&d.census, i)) != NULL;
+         i++) /* also those the kernel killed */
+        if (descendant_is_signalled(p) && p->session != guard->job.session)
+            note_killed(guard, p->session, p->name);
     pid_t survivor = descendants_signal(&d, SIGKILL, -1);
     if (survivor != 0)
         atomic_store(&guard->survivor, survivor);
     census_release(&d.census);
+    child_reap_others(0);
     return d.are_dead;
 }
 
@@ -230,14 +257,17 @@ static void take_terminal_back(void)
 
 static void take_id(struct guard *guard, guard_report kind, pid_t id)
 {
+    char name[PROCESS_NAME_BYTES];
     if (kind == GUARD_REPORT_GROUP)
         guard->left = id;
     else if (kind == GUARD_REPORT_DAEMON)
         pid_set_add(&guard->job.daemons, id);
     else if (kind == GUARD_REPORT_DAEMON_GONE)
         pid_set_remove(&guard->job.daemons, id);
-    else
+    else if (kind == GUARD_REPORT_SURVIVOR)
         atomic_store(&guard->survivor, id);
+    else if (read(guard->report, name, sizeof(name)) == (ssize_t)sizeof(name))
+        note_killed(guard, id, name);
 }
 
 /* The exit code is a report too, because the application may reap the guardian first. */

@@ -31,6 +31,7 @@ struct guard {
     struct job job;      /* for the case that the guardian is killed */
     atomic_int survivor; /* see coord_command_survivor */
     struct guard_end end;
+    struct buffer killed; /* of struct guard_killed; see coord_command_killed_session */
 };
 
 /* Returns 0 or an errno. */
@@ -42,6 +43,8 @@ void guard_order(const struct guard *guard, const struct guard_order *order);
 /* True once the guardian and the command's descendants are dead. Kills them if the guardian was
  * killed, and may block for a moment then. */
 bool guard_ended(struct guard *guard);
+/* NULL beyond the last. Only for an ended guard; borrowed until its release. */
+const struct guard_killed *guard_killed_at(const struct guard *guard, size_t index);
 void guard_release(struct guard *guard);
 
 #endif

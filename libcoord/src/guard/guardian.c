@@ -23,6 +23,7 @@
 #include "libcoord/src/guard/descendants.h"
 #include "libcoord/src/guard/group.h"
 #include "libcoord/src/guard/interrupt.h"
+#include "libcoord/src/guard/launchers.h"
 #include "libcoord/src/witness/witness.h"
 
 enum {
@@ -31,7 +32,7 @@ enum {
     TIE_MS_MIN = 10,        /* between searches for new process groups; grows by a quarter */
     TIE_MS_MAX = 500,
     SEARCH_MS_MIN = 10, /* a search may take this long even if a deadline is due */
-    LEAVE_MS = 250, /* after the command's exit: a daemon calls setsid, a filter writes its rest */
+    LEAVE_MS = 250, /* after the command's end: a daemon calls setsid, a filter writes its rest */
 };
 
 struct guardian {
@@ -48,13 +49,14 @@ struct guardian {
     int64_t ask_ns;  /* once it ended: when the rest gets SIGTERM; NEVER_NS afterwards */
     int64_t rest_ns; /* once it ended: when the rest is killed */
     int poll_ms;     /* so long until we look again whether all are dead */
-    bool hung_up;    /* HUP or QUIT was forwarded, which need not mean the end */
     bool has_terminal;
     struct interrupt_watch ctrl_c;
-    bool interrupted; /* by Ctrl-C, which need not mean the end either */
-    pid_t survivor;   /* as reported; 0: none */
+    bool was_told;        /* the job got TERM, INT, HUP or QUIT through us or the terminal */
+    pid_t survivor;       /* as reported; 0: none */
+    struct pid_set named; /* the sessions that were reported as killed */
+    size_t named_count;
     struct job job;
-    enum job_rule rule;
+    struct launchers launchers;
     struct group_ties ties;
     int64_t tie_ns; /* the next search for new process groups */
     int tie_ms;
@@ -95,6 +97,27 @@ static void report_survivor(struct guardian *g, pid_t pid)
         return;
     g->survivor = pid;
     say(GUARD_REPORT_SURVIVOR + pid);
+}
+
+static void report_killed(struct guardian *g, const struct census *c)
+{
+    const struct process *p;
+    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+        if (!descendant_is_signalled(p) || p->is_dead || p->session == g->job.session ||
+            pid_set_has(&g->named, p->session) || g->named_count == COORD_KILLED_SESSIONS_MAX)
+            continue;
+        struct guard_killed killed = {.report = GUARD_REPORT_KILLED + p->session};
+        memcpy(killed.name, p->name, sizeof(killed.name));
+        pid_set_add(&g->named, p->session);
+        g->named_count++;
+        if (write(report_fd, &killed, sizeof(killed)) < 0)
+            return;
+    }
+}
+
+static bool is_request_to_end(int number)
+{
+    return number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT;
 }
 
 /* ---- following the job ---- */
@@ -138,22 +161,26 @@ static void note_daemons(struct guardian *g, const struct census *c, bool forget
 /* However large the job is, the search ends when the next signal is due. census_release follows. */
 static void search(struct guardian *g, struct descendants *d)
 {
+    struct job *job = &g->job;
     int64_t due_ns = g->lost ? g->order.kill_ns : g->order.term_ns;
-    if (g->killing && g->rule != JOB_ATTACHED)
+    if (g->killing && job->is_closed)
         due_ns = NEVER_NS;
     descendants_find(d, ns_max(due_ns, kernel_clock_ns(CLOCK_BOOTTIME) + ms_to_ns(SEARCH_MS_MIN)));
-    enum job_rule rule = g->rule;
-    if (rule == JOB_ATTACHED && (g->ended || child_is_zombie(g) || d->census.has_gaps))
-        rule = JOB_ATTACHED_OR_SEEN;
-    bool is_interrupted = g->rule == JOB_ATTACHED && interrupt_watch_take(&g->ctrl_c);
+    bool was_closed = job->is_closed, is_interrupted = interrupt_watch_take(&g->ctrl_c);
+    g->was_told |= is_interrupted;
+    /* A request that went through us has pinned its orphans. What a trap started later may leave.
+     */
+    g->launchers.command_was_killed = g->ended && code_is_signal(g->code) &&
+                                      !(g->was_told && is_request_to_end(g->code - CODE_SIGNAL));
+    launchers_pin_orphans(&g->launchers, &d->census, job);
+    job->is_closed |= is_interrupted; /* the key may have ended parents already */
+    descendants_sort(d, job, g->ended || g->lost || g->killing);
     if (is_interrupted)
-        rule = JOB_ALL_BUT_DAEMONS; /* the signal may have killed parents already */
-    descendants_sort(d, &g->job, rule);
-    if (is_interrupted) {
-        g->interrupted = true;
-        job_pin(&g->job);
-    }
-    note_daemons(g, &d->census, rule == JOB_ATTACHED);
+        job_pin(job, &job->pinned);
+    note_daemons(g, &d->census, !job->is_closed && !d->census.has_gaps);
+    job->is_closed = was_closed;
+    if (!job->is_closed)
+        launchers_note(&g->launchers, &d->census, job);
 }
 
 /* So the kernel ends them even if the holder and its witness are killed with us. A nested
@@ -169,13 +196,12 @@ static void tie_new_groups(struct guardian *g)
     census_release(&d.census);
 }
 
-/* Comes before the first signal that ends the job: afterwards its orphans look like daemons. */
+/* From now on nothing leaves the job. */
 static void close_job(struct guardian *g)
 {
-    if (g->rule != JOB_ATTACHED)
-        return;
-    tie_new_groups(g);
-    g->rule = JOB_ALL_BUT_DAEMONS;
+    if (!g->job.is_closed)
+        tie_new_groups(g);
+    g->job.is_closed = true;
 }
 
 /* ---- signals and orders ---- */
@@ -185,8 +211,9 @@ static void ask_all_to_end(struct guardian *g)
 {
     static const int numbers[] = {SIGTERM, SIGCONT};
     struct descendants d;
-    close_job(g);
     search(g, &d);
+    job_pin(&g->job, &g->job.pinned);
+    report_killed(g, &d.census);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         signal_all(g, numbers[i]);
         descendants_signal(&d, numbers[i], g->child);
@@ -194,20 +221,21 @@ static void ask_all_to_end(struct guardian *g)
     census_release(&d.census);
 }
 
+/* The signal may end launchers, even with the code 0. HUP and QUIT may also mean a reload. */
 static void forward(struct guardian *g, int number)
 {
-    if (number == SIGTERM || number == SIGINT || number == SIGKILL) {
+    bool ends = number == SIGTERM || number == SIGINT || number == SIGKILL;
+    if (!g->has_searched)
+        tie_new_groups(g);
+    g->has_searched = true;
+    if (ends || is_request_to_end(number)) {
+        g->was_told = true;
+        job_pin(&g->job, ends ? &g->job.pinned : &g->job.hung_up);
+    }
+    if (number == SIGKILL)
         close_job(g);
-        if (!g->ended && kill(g->child, 0) != 0 && errno == EPERM)
-            report_survivor(g, g->child);
-    } else if (!g->has_searched) {
-        tie_new_groups(g); /* the signal may kill the command */
-        g->has_searched = true;
-    }
-    if (number == SIGHUP || number == SIGQUIT) {
-        g->hung_up = true;
-        job_pin(&g->job);
-    }
+    if (ends && !g->ended && kill(g->child, 0) != 0 && errno == EPERM)
+        report_survivor(g, g->child);
     signal_all(g, number);
 }
 
@@ -249,19 +277,6 @@ static void read_signal(struct guardian *g)
 
 /* ---- the loop ---- */
 
-/* If the command has given the foreground to another group, only its status tells of Ctrl-C. */
-static void judge_end(struct guardian *g, int status)
-{
-    if (interrupt_watch_take(&g->ctrl_c) || (g->has_terminal && g->code == CODE_SIGNAL + SIGINT))
-        g->rule = JOB_ALL_BUT_DAEMONS;
-    else if (WIFEXITED(status) && !(g->hung_up && g->code != 0))
-        g->rule = JOB_NO_OTHERS;
-    if (g->rule == JOB_NO_OTHERS && !g->interrupted)
-        pid_set_release(&g->job.pinned);
-    close_job(g);
-    g->tie_ns = 0;
-}
-
 static void see_end(struct guardian *g, int64_t now)
 {
     if (child_is_zombie(g)) {
@@ -271,12 +286,14 @@ static void see_end(struct guardian *g, int64_t now)
             kill(-g->child, SIGKILL);
         waitpid(g->child, &status, 0);
         g->code = child_code(status);
-        g->ask_ns = WIFEXITED(status) && !g->lost ? now + ms_to_ns(LEAVE_MS) : now;
-        g->rest_ns = NEVER_NS;
         g->ended = true;
-        if (g->rule == JOB_ATTACHED)
-            judge_end(g, status);
+        if (g->code == 0)
+            pid_set_release(&g->job.hung_up);
+        tie_new_groups(g);
         interrupt_watch_stop(&g->ctrl_c);
+        bool may_leave = !g->lost && (WIFEXITED(status) || !g->launchers.command_was_killed);
+        g->ask_ns = may_leave ? now + ms_to_ns(LEAVE_MS) : now;
+        g->rest_ns = NEVER_NS;
     }
     child_reap_others(g->ended ? 0 : g->child); /* orphans of the command */
 }
@@ -291,8 +308,10 @@ static bool is_over(struct guardian *g)
         return false;
     struct descendants d;
     search(g, &d);
-    if (g->killing)
+    if (g->killing) {
+        report_killed(g, &d.census);
         report_survivor(g, descendants_signal(&d, SIGKILL, -1));
+    }
     census_release(&d.census);
     return g->dead && d.are_dead;
 }
@@ -311,11 +330,12 @@ static bool go_on(struct guardian *g)
     }
     if (!g->lost && now >= g->order.term_ns) {
         g->lost = true;
+        close_job(g);
         ask_all_to_end(g);
     }
     if (now >= g->order.kill_ns || (g->ended && now >= g->rest_ns))
         g->killing = true;
-    if (!g->killing && now >= g->tie_ns) {
+    if (!g->killing && (now >= g->tie_ns || interrupt_watch_is_due(&g->ctrl_c))) {
         tie_new_groups(g);
         g->tie_ms = (int)ns_min(g->tie_ms + g->tie_ms / 4, TIE_MS_MAX);
         g->tie_ns = now + ms_to_ns(g->tie_ms / 2); /* an order may save us the next wake-up */
@@ -437,6 +457,7 @@ _Noreturn static void run(char **argv)
     (void)prctl(PR_SET_NAME, GUARDIAN_NAME);
     report_fd = descriptor_of(argv[3]);
     g.has_terminal = strchr(argv[4], GUARDIAN_TERMINAL) != NULL;
+    g.job.is_closed = strchr(argv[4], GUARDIAN_CLOSED) != NULL;
     bool is_contained = strchr(argv[4], GUARDIAN_CONTAIN) != NULL;
     int witness = witness_of(argv[4]);
     if (!arm(&g))
@@ -452,6 +473,7 @@ _Noreturn static void run(char **argv)
     g.child = child_start(argv + GUARDIAN_ARGUMENTS, is_contained, g.has_terminal, &g.ignored, &go);
     if (g.child < 0)
         guardian_fail(-g.child);
+    g.launchers.command = g.child;
     say(g.child); /* first: if we are killed, the holder ends the rest of its group */
     (void)group_tie_to_us(&g.ties, g.child, SIGKILL); /* else the parent-death signal has to do */
     if (g.has_terminal && !is_contained && sigismember(&g.ignored, SIGINT) != 1)
@@ -465,6 +487,7 @@ _Noreturn static void run(char **argv)
             read_orders(&g);
         read_signal(&g);
     }
+    group_untie(&g.ties, GROUP_ALL); /* a search can miss a daemon's worker while others exit */
     if (g.lost)
         say(GUARD_REPORT_LOST);
     say(GUARD_REPORT_EXIT - g.code); /* first: without it the holder tells the witness, too */

@@ -18,10 +18,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "libcoord/src/guard/process_list.h"
+
 #define GUARDIAN_ARGUMENT "--guard"
 #define GUARDIAN_TERMINAL 't' /* give the foreground to the command */
 #define GUARDIAN_CONTAIN  'c' /* in a PID namespace */
 #define GUARDIAN_NO_CHLD  'i' /* the command ignores SIGCHLD; other signals are inherited */
+#define GUARDIAN_CLOSED   'd' /* no daemon leaves the job */
 #define GUARDIAN_WITNESS  'w' /* the last letter; the descriptor of the witness's pipe follows */
 enum { GUARDIAN_ARGUMENTS = 5 };
 
@@ -44,10 +47,17 @@ enum {
     GUARD_REPORT_DAEMON = 1 << 24,        /* a session that has left the job */
     GUARD_REPORT_DAEMON_GONE = 2 << 24,
     GUARD_REPORT_SURVIVOR = 3 << 24, /* a process that should end, and may not be signalled */
+    GUARD_REPORT_KILLED = 4 << 24,   /* another session that is being ended; see guard_killed */
     GUARD_REPORT_LOST = -1,
     GUARD_REPORT_NO_NAMESPACE = -2,
     GUARD_REPORT_EXIT = -100,   /* minus the exit code; the last report: all of it is dead */
     GUARD_REPORT_ERRNO = -1000, /* minus the errno with which the command failed to start */
+};
+
+/* Written as a whole. At most COORD_KILLED_SESSIONS_MAX are sent, so they never fill the pipe. */
+struct guard_killed {
+    guard_report report;
+    char name[PROCESS_NAME_BYTES]; /* of the session's first process */
 };
 
 /* Whether this program calls coord_guardian_main. */

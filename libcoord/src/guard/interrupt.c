@@ -3,18 +3,20 @@
 #include "libcoord/src/guard/interrupt.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "libcoord/src/guard/process.h"
 
 _Noreturn static void sleep_until_closed(const int life[2])
 {
-    sigset_t all;
+    sigset_t all, key;
     char none;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
@@ -23,6 +25,12 @@ _Noreturn static void sleep_until_closed(const int life[2])
     if (dup2(life[0], STDIN_FILENO) < 0)
         _exit(1);
     closefrom(STDOUT_FILENO);
+    sigemptyset(&key);
+    sigaddset(&key, SIGINT);
+    struct pollfd sources[] = {{.fd = STDIN_FILENO, .events = POLLIN},
+                               {.fd = signalfd(-1, &key, 0), .events = POLLIN}};
+    if (poll(sources, 2, -1) > 0 && sources[0].revents == 0)
+        kill(getppid(), SIGCHLD);
     _exit(read(STDIN_FILENO, &none, 1) != 0);
 }
 
@@ -43,13 +51,13 @@ void interrupt_watch_start(struct interrupt_watch *w, pid_t group)
         close(life[1]);
 }
 
-static bool has_pending_interrupt(pid_t pid)
+bool interrupt_watch_is_due(const struct interrupt_watch *w)
 {
     static const char key[] = "ShdPnd:";
     char name[sizeof("/proc/-2147483648/status")], line[128];
     bool is_pending = false;
-    snprintf(name, sizeof(name), "/proc/%d/status", (int)pid);
-    FILE *file = fopen(name, "re");
+    snprintf(name, sizeof(name), "/proc/%d/status", (int)w->pid);
+    FILE *file = w->pid != 0 ? fopen(name, "re") : NULL;
     if (file == NULL)
         return false;
     while (fgets(line, sizeof(line), file) != NULL)
@@ -63,7 +71,7 @@ static bool has_pending_interrupt(pid_t pid)
 bool interrupt_watch_take(struct interrupt_watch *w)
 {
     struct interrupt_watch old = *w;
-    if (old.pid == 0 || !has_pending_interrupt(old.pid))
+    if (!interrupt_watch_is_due(w))
         return false;
     interrupt_watch_start(w, old.group);
     interrupt_watch_stop(&old);

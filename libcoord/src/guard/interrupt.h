@@ -1,7 +1,8 @@
 /* interrupt.h - tells the guardian of Ctrl-C, which a terminal sends only to the command's group.
  *
  * A child process sleeps in that group with all signals blocked. /proc shows its pending SIGINT
- * even if it gets no CPU time, so the guardian never waits for it. */
+ * even if it gets no CPU time, so the guardian never waits for it. It also wakes the guardian,
+ * which must list the job before a trap of the command starts a daemon. */
 #ifndef LIBCOORD_GUARD_INTERRUPT_H
 #define LIBCOORD_GUARD_INTERRUPT_H
 
@@ -16,7 +17,8 @@ struct interrupt_watch {
 
 /* Watches nothing if the child cannot be started or /proc belongs to another PID namespace. */
 void interrupt_watch_start(struct interrupt_watch *w, pid_t group);
-/* Whether the group has got SIGINT since the last call. */
+/* Whether the group has got SIGINT since the last take. */
+bool interrupt_watch_is_due(const struct interrupt_watch *w);
 bool interrupt_watch_take(struct interrupt_watch *w);
 /* The caller reaps the child. */
 void interrupt_watch_stop(struct interrupt_watch *w);

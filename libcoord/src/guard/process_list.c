@@ -13,9 +13,11 @@
 
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/guard/pid_set.h"
 #include "libcoord/src/guard/process.h"
 
 enum { TEXT_BYTES = 1024, NAME_BYTES = 64 };
+enum { ROUNDS_MAX = 3 }; /* of looking for new orphans; later ones are left to the next search */
 
 /* Takes the result of an open. A process that is gone or hidden is no gap: waiting cannot help. */
 static void *opened(struct census *c, void *file)
@@ -156,11 +158,30 @@ static void move_children(struct census *c, const struct census *all, pid_t list
     }
 }
 
+/* If a parent dies during the walk, its children move to us, whose list was read before. */
+static void add_adopted(struct census *c)
+{
+    struct census own = *c;
+    struct pid_set known = {BUFFER_INIT};
+    const struct process *p;
+    own.list = (struct buffer)BUFFER_INIT;
+    add_children(&own, c->self.listed);
+    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++)
+        pid_set_add(&known, p->pid);
+    for (size_t i = 0; (p = census_at(&own, i)) != NULL; i++)
+        if (!pid_set_has(&known, p->pid))
+            buffer_put(&c->list, p, sizeof(*p));
+    c->has_gaps |= own.has_gaps;
+    pid_set_release(&known);
+    census_release(&own);
+}
+
 /* A kernel without CONFIG_PROC_CHILDREN lists no children. Then all processes are read once. */
 void process_list_add_descendants(struct census *c)
 {
     struct census all = *c;
     add_children(c, c->self.listed);
+    int rounds_left = ROUNDS_MAX;
     bool lists_children = c->list.length > 0;
     if (!lists_children) {
         add_all(&all);
@@ -174,6 +195,8 @@ void process_list_add_descendants(struct census *c)
             move_children(c, &all, census_at(c, i)->listed);
         for (; census_at(c, added) != NULL; added++)
             census_at(c, added)->parent = i;
+        if (lists_children && census_at(c, i + 1) == NULL && rounds_left-- > 0)
+            add_adopted(c);
     }
     c->has_gaps |= all.has_gaps || c->list.length == 0;
     census_release(&all);

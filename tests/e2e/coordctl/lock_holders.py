@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 import subprocess
+from unittest import mock
 
 from support import cell
 from support.processes import children, pause
@@ -19,6 +20,13 @@ SHORT = ("--ttl", "2s")
 
 def witnesses(pid):
     return cell.processes.children(pid, witnesses=True)
+
+
+def failing(fault, link=""):
+    """While this context lasts, new processes get a fault of tests/support/failing_proc.c."""
+    return mock.patch.dict(os.environ, COORD_FAILING_PROC=fault, COORD_FAILING_LINK=link,
+                           LD_PRELOAD=f"{cell.HELPERS}/failing-proc.so",
+                           ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
 
 
 class Holders:

@@ -7,12 +7,11 @@ import shutil
 import signal
 import subprocess
 import unittest
-from unittest import mock
 
 from support import cell
 from support.processes import children, pause
 from guarded import Terminal
-from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand, witnesses
+from lock_holders import LONG, SHORT, UNDER_TIMEOUT, WORK, WithCommand, failing, witnesses
 
 ATTACHED = f"setsid --fork --wait {WORK}; :"
 
@@ -162,19 +161,15 @@ class Sessions(WithCommand):
 
 
 class Proc(WithCommand):
-    def failing(self, fault):
-        return mock.patch.dict(os.environ, COORD_FAILING_PROC=fault, LD_PRELOAD=f"{cell.HELPERS}/failing-proc.so",
-                               ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
-
     def test_a_stalled_job_does_not_block_the_guardian(self):
-        with self.failing("stalled"):
+        with failing("stalled"):
             self.begin_seen(f"setsid {WORK} & read; exit 3", LONG)
         self.tell(self.holder, "")
         self.assertEqual(self.holder.wait(), 3)
 
     def test_the_job_is_found_on_a_kernel_that_lists_no_children(self):
         for script in ATTACHED, UNDER_TIMEOUT:
-            with self.failing("children"):
+            with failing("children"):
                 t = Terminal(self, "lock", *LONG, self.path, "--", "sh", "-c", script, self.file)
             self.adopt(t.expect(r"pid \d+\s")[0])
             os.kill(children(t.process.pid)[0], signal.SIGKILL)

@@ -15,6 +15,7 @@ import unittest
 import psycopg2
 
 from support import cell, narrow, postgres
+from support.processes import children
 
 LONG_STATEMENT = "DO $$ BEGIN WHILE pg_stat_file(%s, true) IS NULL LOOP END LOOP; INSERT INTO t VALUES (0); END $$"
 
@@ -77,6 +78,16 @@ class Primary(unittest.TestCase):
                               ("cut", lambda _: self.cell.proxies.signal(signal.SIGSTOP))):
             with self.subTest(name):
                 self.fail_over(name, disturb)
+
+    def test_nor_if_the_postmaster_is_killed_under_a_wrapper(self):
+        self.cell = self.enterContext(narrow.NarrowCell(1))
+        command, self.dsn = postgres.prepare(self)
+        self.command = ["sh", "-c", '"$@"; exit $?', "sh", *command]  # like runuser and su
+
+        def kill_postmaster(primary):
+            guardian, = children(primary.process.pid)
+            os.kill(children(children(guardian)[0])[0], signal.SIGKILL)
+        self.fail_over("wrapped", kill_postmaster)
 
 
 if __name__ == "__main__":

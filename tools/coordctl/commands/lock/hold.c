@@ -220,7 +220,22 @@ struct report {
     int start_error;   /* an errno, or 0 */
     char failure[256]; /* why no guardian was started */
     bool uncontained;
+    struct killed {
+        int session;
+        char name[16];
+    } killed[COORD_KILLED_SESSIONS_MAX];
+    size_t killed_count;
 };
+
+static void note_killed(struct report *r, const coord_command *command)
+{
+    const char *name;
+    for (int id; (id = coord_command_killed_session(command, r->killed_count, &name)) != 0;) {
+        struct killed *k = &r->killed[r->killed_count++];
+        k->session = id;
+        snprintf(k->name, sizeof(k->name), "%s", name);
+    }
+}
 
 static void print_report(const struct report *r, const struct arguments *a, const char *path)
 {
@@ -230,6 +245,11 @@ static void print_report(const struct report *r, const struct arguments *a, cons
         text_message("%s: %s", a->child[0], r->failure);
     if (r->uncontained)
         text_message("no PID namespace was available; the command ran without one");
+    for (size_t i = 0; i < r->killed_count; i++)
+        text_message("%s: killed Unix session %d (%s), which was part of the job", path,
+                     r->killed[i].session, r->killed[i].name);
+    if (r->killed_count == COORD_KILLED_SESSIONS_MAX)
+        text_message("%s: further killed sessions are not listed", path);
     if (r->lost != NULL)
         text_message("%s: lost: %s", path, r->lost);
 }
@@ -268,6 +288,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
 {
     coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
     options.contain = option_is_set(a, &option_contain);
+    options.flags = option_is_set(a, &option_no_daemons) ? COORD_COMMAND_NO_DAEMONS : 0;
     options.foreground = options.reaps = true;
     options.ignores_sigchld = signals_was_ignored(SIGCHLD);
     coord_command *command = NULL;
@@ -291,6 +312,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
             coord_command_signal(command, taken);
         named = named || name_survivor(command, h->path);
     }
+    note_killed(report, command);
     coord_command_close(command);
     report->uncontained = end.uncontained;
     report->start_error = end.start_error;

@@ -6,7 +6,7 @@
  * if it is taken from us by force: then we let go of it when the command has ended.
  * What was lost is never held again by the same run: a lease that ran low has
  * ended the command, even if it recovers. What this does not reach is told in
- * docs/use/locks.md. For that there is the sequencer.
+ * docs/reference/jobs.md. For that there is the sequencer.
  */
 #ifndef COORDCTL_COMMANDS_LOCK_HOLD_H
 #define COORDCTL_COMMANDS_LOCK_HOLD_H

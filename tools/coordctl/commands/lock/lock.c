@@ -220,7 +220,8 @@ static const char *check_lock(const struct arguments *a)
         return "--limit takes one PATH, and excludes --renew";
     if (option_ms(a, &option_keep) == 0 && !option_is_set(a, &option_renew))
         return option_text(a, &option_note) != NULL ? "--note needs --keep or --renew" : NULL;
-    if (a->child != NULL || option_is_set(a, &option_contain))
+    if (a->child != NULL || option_is_set(a, &option_contain) ||
+        option_is_set(a, &option_no_daemons))
         return "--keep and --renew run no command";
     if (option_text(a, &option_note) != NULL &&
         (strlen(option_text(a, &option_note)) > COORD_NOTE_BYTES_MAX ||
@@ -252,15 +253,17 @@ static const struct command rows[] = {
          "Creates the node and its ancestors if they are missing. CMD gets\n"
          "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
          "forwarded to it. When CMD exits, coordctl terminates the rest of its\n"
-         "session, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
+         "job, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
          "was not acquired. In a cron job, use --try to skip a run while another is active,\n"
          "and --endpoints, because cron does not pass on your environment.\n"
          "\n"
          "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
          "client can acquire the lock, and the exit code is 76. A guardian process does\n"
-         "this even if coordctl is killed or stopped. The option --contain extends it to\n"
-         "daemons that have detached. CMD should pass the sequencer to external\n"
-         "services as a fencing token.\n"
+         "this even if coordctl is killed or stopped. CMD should pass the sequencer to\n"
+         "external services as a fencing token.\n"
+         "\n"
+         "The job is CMD and its descendants. A daemon, whose launcher has ended by itself,\n"
+         "leaves the job, unless the lock is lost or --no-daemons or --contain is given.\n"
          "\n"
          "If coordctl is killed, a witness process tells the cell once CMD is dead. The\n"
          "lock then passes on at once, or after --delay.\n"
@@ -282,8 +285,8 @@ static const struct command rows[] = {
               .operands_max = COORD_LOCK_PATHS_MAX,
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
-                          &option_contain, &option_no_witness, &option_keep, &option_note,
-                          &option_renew, &option_limit, &option_transient},
+                          &option_contain, &option_no_daemons, &option_no_witness, &option_keep,
+                          &option_note, &option_renew, &option_limit, &option_transient},
               .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,
@@ -298,7 +301,7 @@ static const struct command rows[] = {
               .operands_max = 1,
               .takes_child = true,
               .options = {&option_delay, &option_try, &option_wait, &option_ttl, &option_contain,
-                          &option_no_witness, &option_value, &option_transient},
+                          &option_no_daemons, &option_no_witness, &option_value, &option_transient},
               .check = check_elect},
      .holds = true,
      .shell = SHELL_SESSION,

@@ -1,0 +1,147 @@
+/* launchers.c - see launchers.h. */
+#define _GNU_SOURCE
+#include "libcoord/src/guard/launchers.h"
+
+#include <poll.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "libcoord/base/units.h"
+#include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/guard/group.h"
+#include "libcoord/src/guard/process.h"
+
+enum { REMEMBER_MS = 1000 }; /* a wrapper such as su exits within this time after its child */
+
+/* The first version of struct pidfd_info, which older headers lack. */
+struct exit_info {
+    uint64_t mask, cgroup;
+    uint32_t ids[11];
+    int32_t status;
+};
+#define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
+enum { EXIT_INFO_STATUS = 1 << 3 };
+
+bool code_is_signal(int code)
+{
+    return code > CODE_SIGNAL && code <= CODE_SIGNAL + SIGRTMAX;
+}
+
+static bool exists(pid_t pid)
+{
+    return getsid(pid) >= 0;
+}
+
+static bool has_ended(const struct launcher *l)
+{
+    struct pollfd end = {.fd = l->pidfd, .events = POLLIN};
+    return l->pidfd >= 0 ? poll(&end, 1, 0) == 1 : !exists(l->pid);
+}
+
+static bool was_killed(const struct launchers *all, const struct launcher *l)
+{
+    struct exit_info info = {.mask = EXIT_INFO_STATUS};
+    if (l->pid == all->command || l->pidfd < 0 || ioctl(l->pidfd, EXIT_INFO_GET, &info) != 0 ||
+        (info.mask & EXIT_INFO_STATUS) == 0)
+        return all->command_was_killed;
+    return code_is_signal(child_code(info.status));
+}
+
+static void forget(struct launchers *all, struct launcher *l)
+{
+    if (l->pidfd >= 0)
+        close(l->pidfd);
+    pid_set_release(&l->children);
+    *l = all->list[--all->count];
+}
+
+/* Their numbers will be used again. */
+static void drop_ended_children(struct launcher *l)
+{
+    pid_t child;
+    for (size_t i = 0; (child = pid_set_at(&l->children, i)) != 0;) {
+        if (exists(child))
+            i++;
+        else
+            pid_set_remove(&l->children, child);
+    }
+}
+
+/* A worker that was forked after the last search is known only by the name that it inherited. */
+static bool is_unseen_child(const struct process *p, const struct launcher *l,
+                            const struct job *job)
+{
+    return p->parent == SIZE_MAX && strcmp(p->name, l->name) == 0 &&
+           !pid_set_has(&job->sessions, p->session) && !pid_set_has(&job->daemons, p->session);
+}
+
+static void judge_orphans(struct launchers *all, struct launcher *l, const struct census *c,
+                          struct job *job)
+{
+    const struct process *p;
+    bool stay = was_killed(all, l);
+    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+        if (is_unseen_child(p, l, job))
+            pid_set_add(&l->children, p->pid);
+        if (stay && pid_set_has(&l->children, p->pid))
+            pid_set_add(&job->pinned, p->session);
+    }
+}
+
+void launchers_pin_orphans(struct launchers *all, const struct census *c, struct job *job)
+{
+    int64_t now = kernel_clock_ns(CLOCK_BOOTTIME);
+    for (size_t i = all->count; i-- > 0;) {
+        struct launcher *l = &all->list[i];
+        drop_ended_children(l);
+        if (!has_ended(l))
+            continue;
+        if (l->forget_ns == 0 || exists(l->pid)) /* a zombie has no status yet */
+            l->forget_ns = now + ms_to_ns(REMEMBER_MS);
+        if (now < l->forget_ns)
+            judge_orphans(all, l, c, job);
+        else
+            forget(all, l);
+    }
+}
+
+static struct launcher *find(struct launchers *all, pid_t pid)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->list[i].pid == pid && all->list[i].forget_ns == 0)
+            return &all->list[i];
+    return NULL;
+}
+
+static struct launcher *add(struct launchers *all, pid_t pid)
+{
+    if (all->count == LAUNCHERS_MAX)
+        return NULL;
+    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    if (pidfd >= 0 && !descriptors_spare_above(pidfd)) {
+        close(pidfd);
+        pidfd = -1;
+    }
+    all->list[all->count] = (struct launcher){.pid = pid, .pidfd = pidfd};
+    return &all->list[all->count++];
+}
+
+void launchers_note(struct launchers *all, const struct census *c, const struct job *job)
+{
+    const struct process *p;
+    struct launcher *l;
+    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+        const struct process *parent = census_at(c, p->parent);
+        if (!p->is_in_job) {
+            if (!p->is_dead && (l = find(all, p->pid)) != NULL)
+                forget(all, l);
+        } else if (parent != NULL && p->session != job->session && !p->is_nested &&
+                   ((l = find(all, parent->pid)) != NULL || (l = add(all, parent->pid)) != NULL)) {
+            memcpy(l->name, parent->name, sizeof(l->name));
+            pid_set_add(&l->children, p->pid);
+        }
+    }
+}
