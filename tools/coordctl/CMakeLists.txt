@@ -110,6 +110,7 @@ add_executable(coordctl main.c)
 target_link_libraries(coordctl PRIVATE coordctl_parts coord_flags)
 target_link_options(coordctl PRIVATE ${COORD_PLAIN_LINK})
 install(TARGETS coordctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(FILES coord-elect@.service DESTINATION lib/systemd/system)
 install(FILES completion.bash RENAME coordctl
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES completion.zsh RENAME _coordctl DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)

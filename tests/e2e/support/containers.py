@@ -59,6 +59,17 @@ def stock(root, debs, downloads):
           *(f"/srv/{deb.name}" for deb in debs), *downloads], env={**os.environ, **ENVIRONMENT})
 
 
+def install_build(root, packages):
+    """Installs the build under test in /usr, and Debian's `packages` with the libraries that it needs."""
+    must(["cmake", "--install", os.path.dirname(cell.BIN), "--prefix", root / "usr"])
+    needed = re.findall(r"=> (/\S+)", must(["ldd", cell.COORDCTL, f"{cell.BIN}/coordd"]))
+    owners = re.findall(r"(?m)^([a-z0-9][^:\s]*):", must(["dpkg-query", "-S", *("*" + path for path in needed)]))
+    (root / "etc/postgresql-common").mkdir(exist_ok=True)
+    (root / "etc/postgresql-common/createcluster.conf").write_text("create_main_cluster = false\n")
+    must(["chroot", root, "apt-get", "install", "-y", "--no-install-recommends", *owners, *packages], 600,
+         env={**os.environ, **ENVIRONMENT})
+
+
 def own_cgroup():
     """This process's folder in the unified hierarchy, or None."""
     mount = re.search(r"(?m)^\S+ (\S+) cgroup2 rw", pathlib.Path("/proc/mounts").read_text())

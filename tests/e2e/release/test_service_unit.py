@@ -1,0 +1,192 @@
+#!/usr/bin/python3
+"""Plays services.md on two machines with systemd, and disturbs the services that it starts.
+
+A third machine runs the cell. COORD_SYSTEMD_ROOT names a root that an earlier run has left there."""
+
+import concurrent.futures
+import contextlib
+import glob
+import json
+import os
+import pathlib
+import tempfile
+import threading
+import time
+import unittest
+
+import psycopg2
+
+from support import cell, containers, manual
+from support.containers import Container, must
+
+# Its helper is a daemon, which must neither outlive the lock nor delay the witness.
+REPORT = """#!/bin/bash
+setsid --fork sh -c 'echo $$ >/srv/helper; exec sleep 1000'
+trap 'echo term >>/srv/said; stopping=yes' TERM
+echo "started $*" >/srv/said
+until [ "$stopping" ]; do sleep 0.1; done
+sleep 1
+echo cleaned >>/srv/said
+trap - TERM
+kill $$
+"""
+# A backend in this statement does not notice the death of its postmaster.
+LONG_STATEMENT = "DO $$ BEGIN WHILE pg_stat_file(%s, true) IS NULL LOOP END LOOP; INSERT INTO t VALUES (0); END $$"
+AT_ONCE_S = 20  # of a lease of 60 s
+
+
+@cell.full_only
+@unittest.skipUnless(os.geteuid() == 0 and containers.own_cgroup(), "needs root and a writable cgroup2")
+class Services(manual.Page):
+    PAGE = "use/services.md"
+
+    @classmethod
+    def setUpClass(cls):
+        must([f"{cell.ROOT}/tools/dev/install-deps", "containers"], 300)
+        top = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-units-"))
+        cls.root = pathlib.Path(os.environ.get("COORD_SYSTEMD_ROOT", top + "/root"))
+        if not cls.root.exists():
+            containers.bootstrap(cls.root)
+        containers.install_build(cls.root, ["postgresql", "procps"])
+        (cls.root / "etc/hosts").write_text("127.0.0.1 localhost\n10.0.0.3 a b c\n")
+
+    def setUp(self):
+        super().setUp()
+        self.hub = self.enterContext(Container(self.root, 3))
+        self.machines = [self.enterContext(Container(self.root, number, self.hub)) for number in (1, 2)]
+        self.hub.run(f"coordd init --dir cell --id 1 --cell {'1' * 32} --members 1=10.0.0.3:7400\n"
+                     "systemd-run -u cell coordd serve --dir /srv/cell --reserve-mib 0")
+
+    def start(self, name, script):
+        self.unit, self.path = f"coord-elect@{name}", f"/services/{name}"
+        for machine in self.machines:
+            machine.run(script.replace("ELECT_COMMAND", f"ELECT_VALUE={machine.number}\nELECT_COMMAND"))
+            self.addCleanup(lambda m=machine: print(m.attempt(f"journalctl -n 8 -u {self.unit}").stdout))
+
+    def ctl(self, words):
+        return self.hub.attempt(f"coordctl --endpoints a:7400 {words}").stdout
+
+    def settled(self):
+        """Returns the leader and the standby."""
+        def look():
+            locks = json.loads(self.ctl(f"locks --json {self.path}") or '{"locks": []}')["locks"]
+            return locks and locks[0]["holders"] and locks[0]["waiters"] and self.ctl(f"leader -o raw {self.path}").strip()
+        return self.machines if cell.until(look, 60, "one leads, and one stands by") == "1" else self.machines[::-1]
+
+    def show(self, machine, name):
+        return machine.run(f"systemctl show -P {name} {self.unit}").strip()
+
+    def stop_cleanly(self, machine):
+        machine.run(f"systemctl stop {self.unit}")
+        self.assertEqual((self.show(machine, "ActiveState"), self.show(machine, "Result")), ("inactive", "success"))
+
+    def test_any_service(self):
+        for machine in self.machines:
+            machine.path("/usr/local/bin/report").write_text(REPORT)
+            machine.path("/usr/local/bin/report").chmod(0o755)
+        self.start("report", self.documented("A service on one machine", "sh").replace(
+            "ELECT_COMMAND", "ELECT_OPTIONS=--ttl 60s\nELECT_COMMAND"))
+        leader, standby = self.settled()
+        verified = leader.attempt(f"systemd-analyze verify --man=no {self.unit}.service")
+        self.assertEqual((verified.returncode, verified.stdout + verified.stderr), (0, ""))
+        self.stop_cleanly(standby)
+        self.assertFalse(standby.path("/srv/said").exists())
+        for _ in range(10):
+            cell.until(lambda: leader.attempt("cat said").stdout == "started --serve\n", 20, "the service runs")
+            self.stop_cleanly(leader)
+            self.assertEqual(leader.run("cat said; test ! -e /proc/$(cat helper)"), "started --serve\nterm\ncleaned\n")
+            leader.run(f"systemctl start {self.unit}")
+        cell.until(lambda: leader.attempt("cat said").stdout == "started --serve\n", 20, "the service runs")
+        standby.run(f"systemctl start {self.unit}")
+        self.settled()
+        began = time.monotonic()
+        leader.run(f"kill -9 {self.show(leader, 'MainPID')}")
+        cell.until(standby.path("/srv/said").exists, AT_ONCE_S, "the standby has taken over")
+        print(f"a killed coordctl handed over in {time.monotonic() - began:.2f} s")
+        self.assertLess(time.monotonic() - began, AT_ONCE_S)
+        self.assertEqual(self.settled(), [standby, leader])
+
+        self.hub.run("systemctl stop cell")  # more restarts than systemd allows by default
+        leader.run(f"mkdir /run/systemd/system/{self.unit}.service.d; cd $_\n"
+                   "printf '[Service]\\nRestartSec=10ms\\nEnvironmentFile=/srv/hasty\\n' >hasty.conf\n"
+                   f"echo ELECT_OPTIONS=--deadline 100ms >/srv/hasty; systemctl daemon-reload; systemctl restart {self.unit}")
+        cell.until(lambda: int(self.show(leader, "NRestarts")) > 10, 30, "it keeps trying")
+        leader.run(f"systemctl stop {self.unit}; : >hasty; systemctl start {self.unit}")
+        self.stop_cleanly(leader)
+
+    def connect(self, machine):
+        def attempt():
+            with contextlib.suppress(psycopg2.OperationalError):
+                return psycopg2.connect(host=str(machine.path("/srv/postgres")), user="postgres")
+        connection = cell.until(attempt, 60, "PostgreSQL serves")
+        connection.autocommit = True
+        self.addCleanup(connection.close)
+        return connection
+
+    def fail_over(self, name, disturb):
+        """Each machine has its own copy of the data, so nothing but the unit keeps them apart."""
+        leader, _ = self.settled()
+        control, over = self.connect(leader).cursor(), threading.Event()
+        control.execute("DROP TABLE IF EXISTS t; CREATE TABLE t (n int)")
+        leader.run("rm -f granted")
+
+        def commit(connection, statement):
+            times = [0.0]
+            with contextlib.suppress(psycopg2.DatabaseError):
+                while not over.wait(0.005):
+                    connection.cursor().execute(statement)
+                    times.append(time.time())
+            return times[-1]
+
+        def both_work():
+            control.execute("SELECT FROM t, pg_stat_activity WHERE query LIKE 'DO %' LIMIT 1")
+            return control.rowcount > 0
+
+        def grants():
+            return sorted(float(line) for m in self.machines for line in m.path("/srv/grants").read_text().split())
+        count = len(grants())
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            clients = [pool.submit(commit, self.connect(leader), statement)
+                       for statement in ("INSERT INTO t VALUES (1)", control.mogrify(LONG_STATEMENT, ["/srv/granted"]))]
+            try:
+                cell.until(both_work, 20, "both clients work")
+                disturb(leader)
+                granted = cell.until(lambda: grants()[count:], 60, "the next grant")[0]
+            finally:
+                leader.path("/srv/granted").touch()
+                over.set()
+        self.assertEqual(clients[1].result(), 0)
+        self.assertTrue(0 < clients[0].result() < granted)
+        print(f"{name}: the last commit came {granted - clients[0].result():.2f} s before the next grant")
+
+    def outage(self, _):
+        self.hub.run("systemctl kill -s STOP cell")
+        before = [(m, int(self.show(m, "NRestarts"))) for m in self.machines]
+        cell.until(lambda: all(int(self.show(m, "NRestarts")) > count + 1 for m, count in before), 120, "both have tried twice")
+        self.hub.run("systemctl kill -s CONT cell")
+
+    def test_postgresql(self):
+        programs = max(glob.glob(f"{self.root}/usr/lib/postgresql/*/bin")).removeprefix(str(self.root))
+        for machine in self.machines:
+            machine.run(f"""install -d -o postgres postgres; install -o postgres /dev/null grants
+                runuser -u postgres -- {programs}/initdb --no-sync --no-locale -A trust postgres
+                printf "fsync = off\\nunix_socket_directories = '/srv/postgres'\\n" >>postgres/postgresql.conf""")
+        # The shell notes the time of the grant, and becomes the postmaster.
+        self.start("postgres", self.documented("PostgreSQL", "sh").replace(
+            "/usr/lib/postgresql/15/bin", f"""sh -c 'date +%s.%N >>/srv/grants; exec "$@"' sh {programs}"""))
+
+        def stop(machine):
+            self.stop_cleanly(machine)
+            machine.run(f"systemctl start {self.unit}")
+        for name, disturb in (("stop", stop), ("restart", lambda m: m.run(f"systemctl restart {self.unit}")),
+                              ("killed postmaster", lambda m: m.run("kill -9 $(head -n 1 postgres/postmaster.pid)")),
+                              ("killed coordctl", lambda m: m.run(f"kill -9 {self.show(m, 'MainPID')}")),
+                              ("outage", self.outage)):
+            self.fail_over(name, disturb)
+        leader, standby = self.settled()
+        self.connect(leader).cursor().execute("CREATE TABLE last (n int)")
+        self.assertEqual(standby.attempt("pgrep -x postgres").stdout, "")
+
+
+if __name__ == "__main__":
+    cell.main()
