@@ -1,20 +1,26 @@
 """The package's own thread. It runs what no caller waits for: it tells grants and watches of their
 loss, and keeps registrations. No result passes through it, so a finalizer may call the cell there.
 
-Its jobs are coroutines that wait with `wait`. The thread ends with its last job."""
+Its jobs are coroutines that wait with `wait`. Programs wait for all threads that `threading` lists, so
+the thread ends whenever all jobs wait. A sleeper starts the next one. That is a low-level thread in a
+C function: `threading` does not list it, and it has no frame for a stack dump to find."""
 
+import _thread
+import functools
 import logging
 import math
+import operator
 import signal
 import sys
 import threading
 import time
 import types
 from collections.abc import Coroutine, Generator
-from typing import Any, cast
+from typing import Any
 
 from ._native import lib
-from ._waiting import Bell, Mailbox, Wait, end_of, mutex, process, run, wait_for_mailbox, without_mutex
+from ._waiting import (Bell, Mailbox, Wait, end_of, holds_mutex, mutex, process, run, wait_for_mailbox,
+                       without_mutex)
 
 Job = Coroutine[Any, None, None]
 
@@ -30,7 +36,7 @@ def log(level: int, text: str, *arguments: object) -> None:
     if _logger.isEnabledFor(level):
         async def write() -> None:
             _logger.log(level, text, *arguments)
-        if mutex._is_owned():
+        if holds_mutex():
             start(write())
         else:
             run(write())
@@ -42,23 +48,8 @@ def wait(mailbox: Mailbox, timeout: float | None) -> Generator[object, None, Non
 
 
 class _Thread(threading.Thread):
-    """Programs wait for all threads that `threading` lists. So this one is not listed while it
-    sleeps, and cannot be waited for. At work it is listed, because current_thread() would else add a
-    dummy thread for ever."""
-
-    _listed: dict[int | None, threading.Thread] = getattr(threading, "_active")
-
-    def sleep(self, bell: Bell, ms: int) -> None:
-        ident = self.ident
-        self._listed.pop(ident, None)
-        wait_for_mailbox(bell.name, ms)
-        self._listed[ident] = self
-
-    def is_alive(self) -> bool:
-        return self._listed.get(self.ident) is self
-
     def join(self, timeout: float | None = None) -> None:
-        pass
+        """`threading` lists a thread just before it starts, and a real join would raise then."""
 
 
 class _Runner:
@@ -66,7 +57,8 @@ class _Runner:
         self.bell = Bell()  # has a callback for each job
         self.timers: dict[Job, tuple[float, Mailbox, int]] = {}
         self.thread: threading.Thread | None = None  # the latest
-        self.runs = False
+        self.ident: int | None = None  # of the thread that runs the jobs now
+        self.runs = False  # a thread or a sleeper
         self.was_refused = False  # Python 3.12 starts no thread for an atexit function
 
     def step(self, job: Job) -> None:
@@ -93,19 +85,49 @@ class _Runner:
 
     def run(self) -> None:
         signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # they are the application's
-        thread = cast(_Thread, threading.current_thread())
         with mutex:
             if self.runs:
                 return
-            self.runs, self.thread = True, thread
+            self.runs, self.thread = True, threading.current_thread()
+        self.work()
+
+    def work(self) -> None:
         while True:
+            self.ident = threading.get_ident()
             self.bell.answer()
             ms = self.expire()
             with mutex:
+                self.ident = None
                 if not self.bell.callbacks:
                     self.runs = False
                     return
-            thread.sleep(self.bell, ms)
+            if ms == 0 or lib.mailbox_peek(self.bell.name):
+                continue
+            try:
+                return self.start_sleeper(ms)
+            except RuntimeError:  # no further thread is allowed
+                self.thread = None
+                wait_for_mailbox(self.bell.name, ms)
+
+    def start_sleeper(self, ms: int) -> None:
+        sleeper_ended = threading.Lock()
+
+        def resume() -> None:
+            with sleeper_ended:
+                self.thread = thread
+            self.work()
+
+        def wake() -> None:
+            self.ident = threading.get_ident()  # a finalizer may run here
+            try:
+                thread.start()
+            except RuntimeError:
+                self.work()
+
+        thread = _Thread(target=resume, name="coord", daemon=True)
+        sleeper_ended.acquire()
+        steps: list[Any] = [functools.partial(wait_for_mailbox, self.bell.name, ms), wake, sleeper_ended.release]
+        _thread.start_new_thread(list, (map(operator.call, steps),))
 
 
 _runners: dict[int, _Runner] = {}  # by process; the jobs of a parent stay suspended
@@ -144,15 +166,17 @@ def start(job: Job) -> None:
 
 
 def is_current() -> bool:
-    return _runner().thread is threading.current_thread()
+    return _runner().ident == threading.get_ident()
 
 
 async def rested(caller_wait: Wait) -> None:
-    """Waits until the thread sleeps or has ended. If it wanted the GIL during a fork without
+    """Waits until the thread has ended, and any sleeper sleeps. If it wanted the GIL during a fork without
     Python's hooks, the child would wait for it for ever."""
     runner, end = _runner(), end_of(REST_S)
-    while not (lib.mailbox_is_awaited(runner.bell.name) or is_current() or is_gone()
-               or time.monotonic() > end):
-        if not runner.bell.callbacks and not (runner.thread and threading.Thread.is_alive(runner.thread)):
-            return
+    while not (is_current() or is_gone() or time.monotonic() > end):
+        thread = runner.thread
+        if not (thread and thread.is_alive()) and (
+                lib.mailbox_is_awaited(runner.bell.name) or not (runner.bell.callbacks or runner.runs)):
+            if thread is runner.thread:
+                return
         await caller_wait(Mailbox(), 0.001)

@@ -3,18 +3,10 @@
 import asyncio
 import sys
 import threading
-import types
 import weakref
-from typing import Any
 
+from . import _introspection
 from .errors import Unsupported
-
-# A pool's thread works for one stranger after another. For each pool: the module and function that
-# run a job, and their variable that differs from job to job.
-_POOLS = {("concurrent.futures.thread", "run"): "self",
-          ("multiprocessing.pool", "worker"): "task",
-          ("anyio._backends._asyncio", "run"): "context"}
-_POOL_FUNCTIONS = {function for _, function in _POOLS}
 
 
 class Caller:
@@ -30,44 +22,17 @@ class Caller:
         return isinstance(other, Caller) and self.runner is other.runner and self.job == other.job
 
 
-def _job_in(frame: types.FrameType, variable: str) -> object:
-    """A value that identifies the job, and does not refer to its arguments."""
-    variables = frame.f_locals
-    job = variables.get(variable)
-    if isinstance(variables, dict):  # before Python 3.13 it is a copy, which the frame keeps
-        variables.clear()
-    if isinstance(job, tuple):
-        return job[:2]  # multiprocessing numbers its jobs and their parts
-    return None if job is None else (id(job), weakref.ref(job))
-
-
-def _pool_of(thread: threading.Thread) -> Any:
-    """A weak reference to its executor, or the queue of its multiprocessing pool."""
-    return next(iter(getattr(thread, "_args", ())), None)
-
-
-def _is_sole_worker(thread: threading.Thread) -> bool:
-    pool = _pool_of(thread)
-    if isinstance(pool, weakref.ref):
-        return getattr(pool(), "_max_workers", 0) == 1
-    return pool is not None and not any(
-        other is not thread and type(other) is type(thread) and _pool_of(other) is pool
-        for other in threading.enumerate())
-
-
 def this_thread() -> Caller:
-    thread, job = threading.current_thread(), None
-    frame: types.FrameType | None = None if thread is threading.main_thread() else sys._getframe(1)
-    while frame is not None:
-        if (function := frame.f_code.co_name) in _POOL_FUNCTIONS:
-            if variable := _POOLS.get((frame.f_globals.get("__name__", ""), function)):
-                job = _job_in(frame, variable)
-        frame = frame.f_back
-    return Caller(thread, job, job is not None and _is_sole_worker(thread))
+    thread = threading.current_thread()
+    job = None if thread is threading.main_thread() else _introspection.current_job()
+    return Caller(thread, job, job is not None and _introspection.is_sole_worker(thread))
 
 
 def this_task() -> Caller:
-    task = asyncio.current_task() if asyncio._get_running_loop() else None
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:  # no loop runs
+        task = None
     return this_thread() if task is None else Caller(task)
 
 
@@ -82,6 +47,8 @@ def refuse_green_threads() -> None:
 
 
 def require_asyncio() -> None:
-    if not asyncio._get_running_loop():
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
         raise Unsupported("coord.aio needs a running asyncio loop; under trio or curio, call the "
-                          "blocking interface in a thread")
+                          "blocking interface in a thread") from None

@@ -67,8 +67,9 @@ class Claim:
         self.reason = ""  # of the loss
         self.lost = Mailbox()
         self.keeping: Call | None = None  # it has taken the handle
-        self.dropped: Mailbox | None = None  # from keep() on; sealed by drop()
+        self.dropped: Mailbox | None = None  # from keep() or a warning's wait on; sealed by drop()
         self.in_block = False
+        self.place: tuple[str, int] | None = None  # where its block began
         self.lingers = False  # it is lost, and waits for its lock delay
         self.is_told = False  # the program has seen the loss
 
@@ -156,6 +157,9 @@ class Claim:
         self.lost.seal()
         self.ticket.leave()
         if self.in_block and (self.keeping or (self.lock and reason in (_LAPSED, _REVOKED))):
+            if self.dropped is None and (reason == _LAPSED or self.count > 1):  # force frees its path
+                self.dropped = Mailbox()
+                _background.start(self._warn_if_held(self.dropped))
             return is_news
         if reason == _LAPSED and self.wish.delay:
             if not self.lingers:
@@ -165,6 +169,15 @@ class Claim:
         elif reason != _REVOKED or not self.connection.settings.lets_go_late:
             self.drop()
         return is_news
+
+    async def _warn_if_held(self, dropped: Mailbox) -> None:
+        """A block that lasts as long as the program, as on an ExitStack, keeps all rivals out."""
+        ttl = self.connection.settings.ttl
+        await _background.wait(dropped, ttl)
+        if not dropped.is_sealed:
+            _background.log(logging.WARNING, "%s: the lock was lost %g s ago, but the block that began at %s still "
+                            "holds it; nobody else gets it until that block ends or the grant is released",
+                            str(self), ttl, "%s:%d" % self.place if self.place else "an unknown place")
 
     def _log_loss(self) -> None:
         _background.log(logging.INFO if self.connection.closed else logging.WARNING,

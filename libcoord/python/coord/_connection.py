@@ -10,14 +10,13 @@ import atexit
 import dataclasses
 import logging
 import os
-import sys
 import threading
 import time
 import weakref
 from collections.abc import Callable
 from typing import Any, Protocol, TypeVar
 
-from . import _background, errors
+from . import _background, _introspection, errors
 from ._admission import Admission
 from ._listeners import Announcer, Listeners
 from ._native import ffi, lib
@@ -55,6 +54,11 @@ class Resident(Protocol):
 
     def review(self) -> object:
         """The session's state has changed, or a lock was revoked."""
+
+
+class Registered(Protocol):
+    def want(self, value: None) -> Mailbox:
+        """Deletes its node. The result is sealed when that is done."""
 
 
 connections: set["Connection"] = set()
@@ -119,6 +123,7 @@ class Connection:
         self.closing = Call()  # of the keeper
         self.grants: set[Resident] = set()
         self.handles: weakref.WeakSet[Resident] = weakref.WeakSet()  # of watches and observers
+        self.registrations: weakref.WeakSet[Registered] = weakref.WeakSet()
         self.admission = Admission()
         self.spare_watches = SpareWatches()
         self._announcer = Announcer(listeners)
@@ -348,15 +353,33 @@ def _close_all() -> None:
     run(_background.rested(wait_in_thread))
 
 
+def _end_registrations() -> None:
+    """A worker of multiprocessing may wait for them to go."""
+    with mutex:
+        remaining = [each for connection in tuple(connections) for each in connection.registrations]
+    end = end_of(CLOSE_MS / 1000)
+    for deleted in [each.want(None) for each in remaining]:
+        run(wait_in_thread(deleted, left_until(end)))
+
+
+def _before_exit() -> None:
+    if _introspection.has_workers():
+        _introspection.when_workers_are_awaited(_end_registrations, afterwards=False)
+
+
 def _at_exit() -> None:
-    """The workers of multiprocessing may work under this process's locks. If its exit function has
-    yet to wait for them, the cells close as its last step."""
-    util = sys.modules.get("multiprocessing.util")
-    if util is not None and not util.is_exiting() and any(
-            child._parent_pid == os.getpid() for child in util.process.active_children()):
-        util.Finalize(None, _close_all, exitpriority=-sys.maxsize)
-    else:
-        _close_all()
+    """The workers of multiprocessing may work under this process's locks. If it has yet to wait for
+    them, the cells that hold locks close after that."""
+    if not _introspection.has_workers():
+        return _close_all()
+    global _exiting
+    _exiting = True
+    _end_registrations()
+    for connection in tuple(connections):
+        if not connection.grants:
+            run(connection.close(wait_in_thread))
+    _introspection.when_workers_are_awaited(_close_all, afterwards=True)
 
 
+_introspection.before_exit_functions(_before_exit)
 atexit.register(_at_exit)

@@ -3,8 +3,6 @@
 A call means the grant of its caller, or else the only one. If that leaves a choice that matters,
 the call is refused: a wrong release would let a rival in, and a wrong answer would hide a loss."""
 
-import inspect
-import types
 import weakref
 from collections.abc import Callable
 from typing import Any
@@ -12,13 +10,13 @@ from typing import Any
 from . import errors
 from ._callers import Caller
 from ._claims import Claim
-from ._statements import new_token, stack_of
+from ._introspection import HAS_FRAMES, Frame, may_suspend, place_of, stack_of
+from ._statements import new_token
 from ._waiting import mutex, process
 
 LOST_MAX = 2048  # lost grants that still await a release(); beyond it the oldest is forgotten
 NAMED_MAX = 8  # grants in an error's text; the rest are counted
 
-_SUSPENDS = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _ADVICE = "use the grant that `with` yields or grant() returns"
 _SEVERAL = f"this Lock has several grants, and the caller's is not known; {_ADVICE}"
 
@@ -34,7 +32,7 @@ class Entry:
     stack: int | None = None  # the ExitStack that began it, and may be handed to another caller
     token: object = None  # of a collected ledger; the grant ends when it is freed
     may_be_pushed = False  # it counts as a block, unless a release() shows that it is none
-    frame: types.FrameType | None = None  # of a block that another thread or task may resume
+    frame: Frame = None  # of a block that another thread or task may resume
     stop_cancelling: Callable[[], bool] | None = None  # of a block under asyncio
     is_seen = False  # the program can tell it from the others
     is_superseded = False  # it is lost, and its caller has acquired again
@@ -53,12 +51,12 @@ class Entry:
         """The thread that acquired it, if that is the only one of a pool."""
         return next((caller.runner for caller in self.callers if caller.is_sole_worker), None)
 
-    def begin_block(self, frame: types.FrameType | None) -> None:
+    def begin_block(self, frame: Frame) -> None:
         self.claim.in_block, self.block_runner = True, self.callers[-1].runner
-        self.stack = stack_of(frame)
+        self.stack, self.claim.place = stack_of(frame), place_of(frame)
         if self.guard is not None:  # the frame itself would keep the statement's token alive
             self.statement = id(frame)
-        elif frame is not None and frame.f_code.co_flags & _SUSPENDS:
+        elif may_suspend(frame):
             self.frame = frame
 
     def claim_for(self, caller: Caller) -> Claim:
@@ -204,7 +202,7 @@ class Ledger:
         """Those that any caller may end. The block of a statement ends in its own frame."""
         return [entry for entry in tuple(self.entries) if entry.in_block and entry.statement is None]
 
-    def block_of(self, caller: Caller, frame: types.FrameType | None) -> Entry | None:
+    def block_of(self, caller: Caller, frame: Frame) -> Entry | None:
         """The block that ends, if that is known. ExitStack.push ends an acquire() like a block."""
         entries = tuple(self.entries)
         if len(entries) == 1 and entries[0].in_block:
@@ -212,6 +210,8 @@ class Ledger:
         if known := [entry for entry in entries if entry.statement == id(frame)]:
             return known[-1]
         blocks, stack = self._blocks(), stack_of(frame)
+        if not HAS_FRAMES and len(blocks) > 1:
+            return None
         possible = [entry for entry in blocks if stack is None or entry.stack in (None, stack)]
         known = ([entry for entry in possible if frame is not None and entry.frame is frame]
                  or [entry for entry in possible if caller in entry.callers])

@@ -1,13 +1,13 @@
 """What the Lock of coord and that of coord.aio have in common."""
 
 import time
-import types
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from . import _contenders, errors
 from ._callers import Caller
 from ._claims import Claim, Request, Wish
+from ._introspection import Frame
 from ._ledger import Entry, Ledger
 from ._statements import take_token
 from ._values import Contender, Sequencer
@@ -108,7 +108,7 @@ class BaseLock:
         ledger.admit(callers)
         return Entry(Claim(self._cell, self._wish, callers[-1].runner), callers)
 
-    def _block(self, frame: types.FrameType | None, *asker: Caller) -> Entry:
+    def _block(self, frame: Frame, *asker: Caller) -> Entry:
         token = take_token(self, frame)
         if (entry := self._pinned) is not None:
             process()
@@ -156,7 +156,7 @@ class BaseLock:
 
     # ---- releasing ----
 
-    def _ending(self, frame: types.FrameType | None) -> Entry | None:
+    def _ending(self, frame: Frame) -> Entry | None:
         process()
         return self._pinned or self._ledger.block_of(self._caller(), frame)
 

@@ -39,6 +39,7 @@ class Keeping:
         closed = self.connection.closed
         with mutex:
             self.wanted, self.error = value, None
+            self.connection.registrations.add(self)
             if self.settled.is_sealed:
                 self.settled = Mailbox()
             settled = self.settled
@@ -141,10 +142,15 @@ class Keeping:
         """Watches the node, and checks that it is still there. False: no watch is spare."""
         self._end_watch()
         watch: Queue[Event] = Queue(self.connection)
+        spare = self.connection.spare_watches
         with contextlib.suppress(errors.Quota, errors.PermissionDenied):
-            if await self.connection.spare_watches.are_available(self.connection, self.path):
-                await watch.open(_background.wait, None, Events(self.path, lib.COORD_WATCH_CONTENT, 0), False)
-                self.connection.spare_watches.add(watch)
+            if await spare.are_available(self.connection, self.path):
+                spare.opening_count += 1
+                try:
+                    await watch.open(_background.wait, None, Events(self.path, lib.COORD_WATCH_CONTENT, 0), False)
+                finally:
+                    spare.opening_count -= 1
+                spare.add(watch)
                 self.watch = watch
         with contextlib.suppress(errors.NoNode):
             if await self._call(lib.coord_stat_get_async) == (self.session_id, self.instance):

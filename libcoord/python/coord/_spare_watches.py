@@ -1,6 +1,8 @@
-"""A registration watches its node only while that takes no watch from a program. Otherwise it polls."""
+"""A registration watches its node while there is room, and otherwise polls."""
 
 import contextlib
+import math
+import time
 import weakref
 from typing import TYPE_CHECKING, Any
 
@@ -14,12 +16,14 @@ if TYPE_CHECKING:
 
 POLL_S = 1.0
 POLLS_PER_S_MAX = 20  # of a connection; with more registrations, each polls less often
-_NO_LIMIT = 2**64 - 1
+RECOUNT_S = 30  # after it found no room
 
 
-def _limits_watches(result: Any) -> bool:
+def _room_of(result: Any) -> float:
+    """Half of a quota is left to the programs. They may run in other processes, which cannot take
+    a watch from a registration."""
     limit = result.quotas.count and lib.coord_quota_limit_of(result.quotas.quotas, lib.COORD_QUOTA_WATCHES)
-    return bool(limit) and limit.limit != _NO_LIMIT
+    return float(limit.limit // 2 - limit.used) if limit else math.inf
 
 
 class SpareWatches:
@@ -27,14 +31,15 @@ class SpareWatches:
 
     def __init__(self) -> None:
         self.pollers_count = 0
+        self.opening_count = 0  # watches that the cell has not counted yet
         self.were_used = False
-        self._are_scarce = False
+        self._are_scarce = False  # the program has needed them
+        self._full_until, self._full_in = 0.0, 0  # a time, and a session
         self._principal: bytes | None = None
         self._watches: "weakref.WeakSet[Queue[Any]]" = weakref.WeakSet()
 
     async def are_available(self, connection: "Connection", path: bytes) -> bool:
-        """A quota is shared with the principal's other processes, so none of it is spare."""
-        if self._are_scarce:
+        if self._are_scarce or (time.monotonic() < self._full_until and self._full_in == connection.session_id()):
             return False
         with contextlib.suppress(errors.Unsupported, errors.Invalid):  # such a cell has no such quota
             who = self._principal = self._principal or await connection.call(
@@ -43,8 +48,10 @@ class SpareWatches:
                 lambda result: bytes(ffi.string(result.acls.who)))
             if await connection.call(
                     _background.wait, None,
-                    lambda session, *rest: lib.coord_quotas_async(session, ffi.NULL, who, *rest), _limits_watches):
-                self.give_up()
+                    lambda session, *rest: lib.coord_quotas_async(session, ffi.NULL, who, *rest),
+                    _room_of) <= self.opening_count:
+                self._full_until, self._full_in = time.monotonic() + RECOUNT_S, connection.session_id()
+                return False
         return not self._are_scarce
 
     def add(self, watch: "Queue[Any]") -> None:

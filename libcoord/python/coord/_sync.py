@@ -2,7 +2,6 @@
 
 import functools
 import inspect
-import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from contextlib import AsyncContextDecorator, ContextDecorator
 from typing import Any, ParamSpec, TypeVar
@@ -10,6 +9,7 @@ from typing import Any, ParamSpec, TypeVar
 from ._callers import this_thread
 from ._cell import BaseCell, Factories, events, leaders
 from ._feeds import BaseFeed, Ended
+from ._introspection import calling_frame
 from ._ledger import Entry, Ledger
 from ._locks import BaseLock, BaseLost
 from ._registration import BaseRegistration
@@ -42,7 +42,22 @@ class Lost(BaseLost):
     wait = blocking(BaseLost._wait)
 
 
-class Lock(BaseLock):
+class _Exits(BaseLock):
+    @exit_method
+    def __exit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
+        entry = None
+        try:
+            entry = self._ending(calling_frame())
+            run(self._exit(entry, raised))
+        except Error:
+            raise
+        except BaseException:
+            if entry := entry or self._ending(calling_frame()):
+                self._ledger.discard(entry)
+            raise
+
+
+class Lock(_Exits):
     """A lock, several locks, a permit or a leadership. Leaving its block raises LockLost if it was
     lost meanwhile."""
 
@@ -87,20 +102,7 @@ class Lock(BaseLock):
             raise
 
     def __enter__(self) -> "Grant":
-        return self._granted(self._ledger, self._block(sys._getframe().f_back), None)
-
-    @exit_method
-    def __exit__(self, kind: object, raised: BaseException | None, traceback: object) -> None:
-        entry = None
-        try:
-            entry = self._ending(sys._getframe().f_back)
-            run(self._exit(entry, raised))
-        except Error:
-            raise
-        except BaseException:
-            if entry := entry or self._ending(sys._getframe().f_back):
-                self._ledger.discard(entry)
-            raise
+        return self._granted(self._ledger, self._block(calling_frame()), None)
 
     def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
         """As a decorator, it holds the lock during each call."""

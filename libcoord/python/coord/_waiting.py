@@ -5,7 +5,6 @@ wait_in_thread it never suspends, so `blocking` turns it into a plain function.
 
 One mutex guards the state that threads share. Nothing blocks while it is held."""
 
-import _thread
 import asyncio
 import contextvars
 import functools
@@ -18,6 +17,7 @@ import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, ParamSpec, TypeVar
 
+from . import _introspection
 from ._native import ffi, lib
 
 P = ParamSpec("P")
@@ -25,22 +25,9 @@ R = TypeVar("R")
 
 SLICE_MS = 1000  # of a thread's wait; a signal that arrives just before it is handled after it
 
-
-class _Mutex(_thread.RLock):  # type: ignore
-    if sys.version_info >= (3, 14):
-        def __enter__(self) -> bool:
-            """Python 3.14 can raise an interrupt between an __enter__ in C and its block."""
-            depth = mutex._recursion_count()
-            try:
-                mutex.acquire()
-            except BaseException:
-                if mutex._recursion_count() > depth:
-                    mutex.release()
-                raise
-            return True
-
-
-mutex: Any = _Mutex()  # a finalizer or a signal handler may enter it again
+mutex: Any = _introspection.Mutex()  # a finalizer or a signal handler may enter it again
+holds_mutex = _introspection.ownership_test(mutex)
+_reset_mutex = _introspection.resetter(mutex)
 _forks_count: int = lib.mailbox_forks_count()
 _tags = itertools.count(1)
 
@@ -51,12 +38,12 @@ def process() -> int:
     global _forks_count
     count: int = lib.mailbox_forks_count()
     if count != _forks_count:
-        is_mine = mutex._is_owned()
+        is_mine = holds_mutex()
         known, _forks_count = _forks_count, count
         if count != known and not is_mine:
-            mutex._at_fork_reinit()
-    elif sys.is_finalizing() and not mutex._is_owned():  # a daemon thread may have died with it
-        mutex._at_fork_reinit()
+            _reset_mutex()
+    elif sys.is_finalizing() and not holds_mutex():  # a daemon thread may have died with it
+        _reset_mutex()
     return count
 
 
@@ -66,11 +53,11 @@ os.register_at_fork(after_in_child=process)
 def without_mutex(function: Callable[..., R], *arguments: object) -> R:
     """Calls a function that waits. A signal handler or a finalizer can get here while the code that
     it interrupted holds the mutex."""
-    if not mutex._is_owned():
+    if not holds_mutex():
         return function(*arguments)
     depth = 0
     try:
-        while mutex._is_owned():
+        while holds_mutex():
             depth += 1
             mutex.release()
         return function(*arguments)

@@ -11,8 +11,6 @@ import contextlib
 import contextvars
 import functools
 import inspect
-import sys
-import types
 import weakref
 from collections.abc import Callable, Coroutine, Generator
 from typing import Any, ParamSpec, TypeVar
@@ -22,6 +20,7 @@ from ._cell import BaseCell, Factories, events, leaders
 from ._claims import Claim
 from ._connection import Connection
 from ._feeds import BaseFeed, Ended
+from ._introspection import Frame, calling_frame, mark_as_async
 from ._ledger import Entry, Ledger
 from ._listeners import Listener
 from ._locks import BaseLock, BaseLost
@@ -46,10 +45,7 @@ _listening: set[asyncio.Task[Any]] = set()  # a loop does not keep its tasks ali
 def _notes_caller(method: T) -> T:
     """Marks a method that notes its caller and then returns a coroutine, because wait_for or shield
     may run that in another task. Mocks and frameworks take it for an async function."""
-    if mark := getattr(inspect, "markcoroutinefunction", None):
-        mark(method)
-    else:
-        setattr(method, "_is_coroutine", getattr(asyncio.coroutines, "_is_coroutine"))
+    mark_as_async(method)
     return method
 
 
@@ -95,7 +91,24 @@ class _Block:
         return self._cancelled and self._task.uncancel() <= self._cancels_before
 
 
-class Lock(BaseLock):
+class _Exits(BaseLock):
+    @exit_method
+    @_notes_caller
+    def __aexit__(self, kind: object, raised: BaseException | None,
+                  traceback: object) -> Coroutine[Any, Any, None]:
+        entry = self._ending(calling_frame())
+        _entered.set(tuple(pair for pair in _entered.get() if pair[1] is not entry))
+        if entry is not None:
+            stop, entry.stop_cancelling = entry.stop_cancelling, None
+            if stop is not None and stop() and isinstance(raised, asyncio.CancelledError):
+                raised = None
+        leaving = self._exit(entry, raised)
+        if entry is not None:
+            self._ledger.guard(entry, weakref.ref(leaving))
+        return leaving
+
+
+class Lock(_Exits):
     """A lock, several locks, a permit or a leadership. If it is lost, its block is cancelled, and
     `async with` raises LockLost."""
 
@@ -136,30 +149,15 @@ class Lock(BaseLock):
 
     @_notes_caller
     def __aenter__(self) -> Coroutine[Any, Any, "Grant"]:
-        return self._enter(this_task(), sys._getframe().f_back)
+        return self._enter(this_task(), calling_frame())
 
-    async def _enter(self, asker: Caller, frame: types.FrameType | None) -> "Grant":
+    async def _enter(self, asker: Caller, frame: Frame) -> "Grant":
         entry = self._block(frame, asker)
         await self._take(self._ledger, entry, None)
         if isinstance(task := asker.runner(), asyncio.Task):
             entry.stop_cancelling = _Block(entry.claim, task).leave
         _entered.set((*_entered.get(), (self._ledger, entry)))
         return Grant(self._cell, self._wish, self._ledger, entry)
-
-    @exit_method
-    @_notes_caller
-    def __aexit__(self, kind: object, raised: BaseException | None,
-                  traceback: object) -> Coroutine[Any, Any, None]:
-        entry = self._ending(sys._getframe().f_back)
-        _entered.set(tuple(pair for pair in _entered.get() if pair[1] is not entry))
-        if entry is not None:
-            stop, entry.stop_cancelling = entry.stop_cancelling, None
-            if stop is not None and stop() and isinstance(raised, asyncio.CancelledError):
-                raised = None
-        leaving = self._exit(entry, raised)
-        if entry is not None:
-            self._ledger.guard(entry, weakref.ref(leaving))
-        return leaving
 
     def __call__(self, function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
         """As a decorator, it holds the lock during each call."""

@@ -108,7 +108,7 @@ class Python(manual.Page):
         self.assertEqual(done.returncode, 0, done.stderr)
         print(self.succeeds(python, "--version"))
         self.runs_the_manual(self.folder / "app", "env", "-i", "-C", "app", python)
-        for name in "basics", "grants", "process", "shared_lock":
+        for name in "basics", "calls", "cells", "contention", "crowds", "grants", "process", "shared_lock":
             self.succeeds(python, f"{cell.ROOT}/tests/e2e/library/test_python_{name}.py",
                           COORD_BIN=cell.BIN, COORD_TEST_FULL="0")
 

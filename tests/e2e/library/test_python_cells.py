@@ -60,6 +60,22 @@ class OtherCells(unittest.TestCase):
             late.transaction().delete("/early").delete("/late").commit()
             cell.until(lambda: late.exists("/early") and late.exists("/late"), 20, "both are created again")
 
+    def test_registrations_watch_while_half_of_the_quota_is_free(self):
+        own = self.enterContext(secure.Secured())
+        own.ok("quota", "set", "--who", "alice", "watches=10")
+        alice = own.certs.user("alice")
+        c, other = (self.enterContext(coord.connect(own.endpoints, tls=alice)) for _ in range(2))
+        registrations = [self.enterContext(c.register(f"/r{number}")) for number in range(12)]
+        for _ in "in the first session", "in the next, where all begin at once":
+            with contextlib.ExitStack() as stack:
+                for number in range(5):
+                    stack.enter_context(other.watch(f"/w{number}"))
+                self.assertRaises(coord.Quota, other.watch, "/more")
+            other.exists("/")
+            own.ok("session", "kill", str(old := c.session_id))
+            cell.until(lambda: c.session_id not in (old, None) and all(each.registered for each in registrations)
+                       and c._connection.spare_watches.pollers_count == 7, 20, "all are back")
+
     def test_the_witness_follows_the_cell_to_other_machines(self):
         own = self.enterContext(cell.Cell(1))
         first, = own.servers

@@ -173,6 +173,28 @@ class Blocks(Scene):
             return has_survived and held
         self.assertEqual(cell.until(survives, 60, "a session survives"), [True] * 4)
 
+    def test_an_election_that_an_outage_has_lost_is_reported_if_its_block_goes_on(self):
+        def survives():
+            c = self.connect(ttl=2)
+            session = c.session_id
+            with self.assertLogs("coord", "WARNING") as log, self.assertRaises(coord.LockLost), c.elect(self.path) as lead:
+                self.cell.servers[0].kill()
+                self.assertTrue(lead.lost.wait(WAIT_S))
+                self.cell.start()
+                cell.until(lambda: "still holds" in str(log.output) or c.session_id != session, 20, "it warns")
+            return "still holds" in str(log.output)
+        cell.until(survives, 60, "a session survives")
+
+    def test_a_lost_grant_that_a_block_still_holds_after_a_lease_is_reported_with_its_place(self):
+        c = self.connect(ttl=2)
+        with self.assertLogs("coord", "WARNING") as log, self.assertRaises(coord.LockLost), contextlib.ExitStack() as stack:
+            with self.assertRaises(coord.LockLost), c.lock(self.path + "/brief", self.path + "/1") as brief:
+                self.force(brief)
+            both, line = stack.enter_context(c.lock(self.path + "/a", self.path)), sys._getframe().f_lineno
+            self.force(both)
+            warnings = cell.until(lambda: [text for text in log.output if "still holds" in text], 20, "it warns")
+        self.assertRegex(warnings[0], f"/a, .* the block that began at {__file__}:{line} still holds it")
+
     def test_the_loss_of_one_path_leaves_the_others_to_the_block(self):
         with self.assertRaises(coord.LockLost), self.c.lock(self.path + "/a", self.path) as both:
             self.force(both)

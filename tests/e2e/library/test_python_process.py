@@ -188,6 +188,52 @@ class Ends(package.WithCell):
                 while threading.active_count() > 1:
                     time.sleep(0.01)"""))
 
+    def test_a_stack_dump_knows_every_thread(self):
+        self.ends_well(self.program("""
+            def dump():
+                names = {thread.ident: thread.name for thread in threading.enumerate()}
+                return [names[ident] for ident in sys._current_frames()]
+            with coord.connect() as c, c.lock("/dump"):
+                assert dump() == ["MainThread"]
+                import logging
+                dumps = []
+                logging.getLogger("coord").addFilter(lambda _: dumps.append(dump()))
+                with c.register("/dump-node"):
+                    c.transaction().delete("/dump-node").create("/dump-node").commit()
+                    while not dumps:
+                        time.sleep(0.01)
+                assert sorted(dumps[0]) == ["MainThread", "coord"], dumps"""))
+
+    def test_registrations_go_on_if_no_further_thread_can_start(self):
+        for start in "threading.Thread.start", "_thread.start_new_thread":
+            self.ends_well(self.program(f"""
+                from unittest import mock
+                with coord.connect() as c, c.register("/refused"), mock.patch("{start}", side_effect=RuntimeError):
+                    for _ in range(3):
+                        c.delete("/refused")
+                        while not c.exists("/refused"):
+                            time.sleep(0.01)"""))
+
+    def test_at_exit_a_worker_can_wait_for_its_parents_nodes_to_go(self):
+        def exits(modules, before):
+            text = textwrap.dedent(f"""
+                def work():
+                    with coord.connect() as c:
+                        while c.exists("/parent"):
+                            time.sleep(0.01)
+                        print(c.lock("/parents").locked())
+                c = coord.connect(ttl=60)
+                {before}
+                multiprocessing.get_context("fork").Process(target=work).start()""")
+            done = cell.run([sys.executable, "-Wignore", "-c", f"import time, {modules}{text}"],
+                            env=package.environment(self.cell))
+            self.await_no_claim("/parents")
+            return done.stdout + done.stderr
+        for modules in "multiprocessing.util, coord", "coord, multiprocessing":
+            self.assertEqual(exits(modules, "c.register('/parent')"), "False\n")
+            self.assertEqual(exits(modules, "c.register('/parent'), c.lock('/parents').acquire()"), "True\n")
+        self.assertEqual(exits("multiprocessing.util, coord", "c.create('/parent', ephemeral=True)"), "False\n")
+
     def test_a_finalizer_may_connect_at_exit(self):
         for before in "pass", "coord.connect().lock('/late').acquire()":
             self.assertEqual(self.ends_well(self.program(f"""
@@ -289,6 +335,27 @@ class Ends(package.WithCell):
             with coord.connect() as c:
                 print(c.lock("/forgotten").acquire(timeout=0.2))""")
         self.assertEqual(self.ends_well(program), ["False"])
+
+
+class Mocks(package.WithCell):
+    def test_autospec_can_spy_on_a_block(self):
+        self.ends_well(self.program("""
+            from unittest import mock
+            def spy(owner, name):
+                return mock.patch.object(owner, name, autospec=True, side_effect=getattr(owner, name))
+            async def main():
+                async with coord.aio.connect() as c:
+                    with spy(coord.aio.Lock, "__aexit__") as ends:
+                        async with (lock := c.lock("/spied-aio")):
+                            pass
+                    ends.assert_awaited_once_with(lock, None, None, None)
+            with coord.connect() as c:
+                for owner, lock in (coord.Lock, c.lock("/spied")), (coord.Grant, c.lock("/spied-grant").grant()):
+                    with spy(owner, "__enter__"), spy(owner, "__exit__") as ends, lock:
+                        assert lock.locked()
+                    ends.assert_called_once_with(lock, None, None, None)
+                    assert not lock.locked()
+            asyncio.run(main())"""))
 
 
 class Forks(package.WithCell):

@@ -4,14 +4,20 @@ cancellations. Never two are inside, no loss goes unnoticed, and nothing stays h
 
 The seed chooses what each worker does, and the faults. The scheduler chooses the rest."""
 
+import ast
 import asyncio
 import collections
 import concurrent.futures
 import contextlib
+import os
+import pathlib
 import random
+import re
+import sys
 import threading
 import time
 import traceback
+import unittest
 
 from support import cell, package
 import coord
@@ -19,6 +25,8 @@ import coord
 SEEDS, FAULTS = cell.sized((1, 12), (5, 60))
 STEPS_BETWEEN = 12
 PATH = "/shared"
+# Without introspection, a Lock with several grants may refuse to say which is the caller's.
+REFUSED = [coord.Invalid] if os.environ.get("COORD_NO_INTROSPECTION") == "1" else []
 OUTAGE = (coord.Expired, coord.Unavailable, coord.MaybeApplied, TimeoutError)
 
 
@@ -51,11 +59,11 @@ class Visit:
             self.is_stale = True
 
     def stay(self, holder):
-        with self.inside(holder) as sequencer:
+        with contextlib.suppress(*REFUSED), self.inside(holder) as sequencer:
             self.work(sequencer)
 
     async def stay_in_task(self, holder):
-        with self.inside(holder) as sequencer:
+        with contextlib.suppress(*REFUSED), self.inside(holder) as sequencer:
             await asyncio.to_thread(self.work, sequencer)
 
     def in_pool(self, *job):
@@ -189,6 +197,48 @@ class SharedLock(package.Connected):
             asyncio.run(play.run())
             print(f"seed {seed}: {dict(play.counts)}")
             self.assertLessEqual({"done", "LockLost", "CancelledError"}, set(play.counts))
+
+    def test_a_stale_block_or_job_never_frees_the_next_holder(self):
+        """Both end in the thread that has acquired the lock again."""
+        def block():
+            with lock as grant:
+                yield grant
+        lock, rival = self.c.lock("/stale"), self.connect().lock("/stale")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            lost = pool.submit(next, stale := block()).result().lost
+            self.cell.ok("unlock", "--force", "/stale")
+            self.assertTrue(lost.wait(cell.deadline(10)))
+            with contextlib.suppress(coord.LockLost), lock:
+                self.assertRaises(coord.LockLost, list, stale)
+                self.assertFalse(rival.acquire(blocking=False))
+            self.await_no_claim("/stale")
+
+            pool.submit(lock.acquire).result()
+            self.cell.ok("unlock", "--force", "/stale")
+            cell.until(lambda: lock.lost, 10, "it is lost")
+            pool.submit(lock.acquire).result()
+            self.assertRaises(coord.LockLost, pool.submit(lock.release).result)
+            self.assertFalse(rival.acquire(blocking=False))
+
+
+class WithoutIntrospection(unittest.TestCase):
+    def test_no_two_callers_hold_one_lock(self):
+        done = cell.run([sys.executable, __file__, "SharedLock"], cell.sized(120, 900),
+                        env={**os.environ, "COORD_NO_INTROSPECTION": "1"})
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn("2 passed", done.stdout + done.stderr)
+
+    def test_no_other_module_reads_frames_or_private_attributes(self):
+        """Private attributes that the package itself defines are its own."""
+        trees = {path.name: ast.parse(path.read_text()) for path in pathlib.Path(coord.__file__).parent.glob("*.py")}
+        del trees["_introspection.py"]
+        nodes = [(name, node) for name, tree in trees.items() for node in ast.walk(tree)]
+        own = {getattr(node, field, None) for _, node in nodes for field in ("name", "id", "attr")
+               if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) or isinstance(getattr(node, "ctx", None), ast.Store)}
+        used = [(name, node.attr) for name, node in nodes if isinstance(node, ast.Attribute)]
+        used += [(name, node.args[1].value) for name, node in nodes if isinstance(node, ast.Call)
+                 and ast.unparse(node.func) in ("getattr", "setattr") and isinstance(node.args[1], ast.Constant)]
+        self.assertEqual([use for use in used if re.match(r"(_(?!_)|f_|co_)", use[1]) and use[1] not in own], [])
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ class WithCell(unittest.TestCase):
                                               env=environment(self.cell), **options))
 
     def ends_well(self, program) -> list[str]:
+        self.maxDiff = None
         self.assertEqual((program.wait(), program.complained()), (0, ""))
         return program.lines()
 
