@@ -28,7 +28,8 @@ def raw(port, request):
 
 class Leavers(Case):
     def test_a_client_that_leaves_before_its_first_answer_leaves_the_queue(self):
-        for number, kind in enumerate([{}, {"shared": True}, {"value": "me"}, {"limit": 1}]):
+        kinds: list[dict[str, object]] = [{}, {"shared": True}, {"value": "me"}, {"limit": 1}]
+        for number, kind in enumerate(kinds):
             path = f"/left/{number}"
             held = self.g.hold(path, **({"limit": 1} if "limit" in kind else {}))
             for _ in range(5):
