@@ -1,0 +1,24 @@
+// Package coord takes locks, leads elections, and reads, writes and watches
+// nodes in a Coord cell. It talks to "coordctl gateway", which runs beside the
+// application.
+//
+//	cell := coord.New("")
+//	err := cell.WithLock(ctx, "/orders/4711", func(ctx context.Context, g coord.Grant) error {
+//		return ship(ctx, g.Token)
+//	})
+//
+// # Losing a lock
+//
+// A lock is a lease, which the package renews in the background. If that
+// fails, or if somebody takes the lock by force, the context of the work ends
+// before the lock can pass on. The work must then stop within [Grant.SafeFor].
+// A process can pause at any point, so the resource that the lock protects
+// should also refuse a [Grant.Token] below the highest that it has seen.
+//
+// # Retries
+//
+// A call whose first request does not reach the gateway fails at once. After
+// that, calls that wait for a lock or watch a node outlast restarts of the
+// gateway and the cell, until their context ends. Single reads and writes are
+// not repeated.
+package coord

@@ -1,0 +1,3 @@
+module coord.example/coord
+
+go 1.19
