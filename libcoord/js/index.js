@@ -1,0 +1,2 @@
+export { Cell } from "./lib/cell.js";
+export { CoordError, LostError } from "./lib/errors.js";

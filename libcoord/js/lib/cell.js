@@ -1,0 +1,229 @@
+import { termsOf } from "./claim.js";
+import { CoordError } from "./errors.js";
+import { Gateway, checkText, findEndpoint } from "./gateway.js";
+import { Line } from "./line.js";
+import { CHILDREN, LEADER, NODE, read, watch, write } from "./nodes.js";
+import * as renewer from "./renewer.js";
+import { Retrier, wait } from "./retry.js";
+
+/**
+ * @import * as api from "../index.js"
+ * @import { Claim, Terms } from "./claim.js"
+ */
+
+// A caller waits so long for the end of its claim, which then goes on in the background.
+const RELEASE_WAIT = 3000;
+const GIVE_UP_WAIT = 500;
+
+/**
+ * @template T
+ * @param {api.LockOptions | api.Work<T>} options
+ * @param {api.Work<T>} [work]
+ * @returns {[api.LockOptions, api.Work<T>]}
+ */
+function splitArguments(options, work) {
+  if (typeof options === "function" && work === undefined) return [{}, options];
+  if (typeof options === "function" || typeof work !== "function")
+    throw new TypeError("the last argument must be the function that does the work");
+  return [options ?? {}, work];
+}
+
+/**
+ * index.d.ts has the documentation.
+ * @implements {api.Cell}
+ */
+export class Cell {
+  #gateway;
+  #report;
+  /** @type {Set<Promise<void>>} */
+  #endings = new Set();
+  /** @type {Map<unknown, Line>} */
+  #lines = new Map();
+
+  /** @param {api.CellOptions} [options] */
+  constructor(options = {}) {
+    if (typeof options !== "object") throw new TypeError("give the address as { address }");
+    const { onRetry } = options;
+    this.#gateway = new Gateway(findEndpoint(options));
+    // In a task of its own, so that an exception cannot interrupt a renewal or a release.
+    this.#report = (/** @type {CoordError} */ error) =>
+      onRetry && queueMicrotask(() => onRetry(error));
+  }
+
+  /**
+   * @template T
+   * @param {string} path
+   * @param {api.LockOptions | api.Work<T>} optionsOrWork
+   * @param {api.Work<T>} [lastArgument]
+   */
+  async withLock(path, optionsOrWork, lastArgument) {
+    const [options, work] = splitArguments(optionsOrWork, lastArgument);
+    const outcome = await this.#hold(termsOf(path, options), new Retrier(this.#report), work);
+    if ("lost" in outcome) throw outcome.lost;
+    return outcome.value;
+  }
+
+  /**
+   * @template T
+   * @param {string} path
+   * @param {string} value
+   * @param {api.LeadOptions | api.Work<T>} optionsOrWork
+   * @param {api.Work<T>} [lastArgument]
+   */
+  async lead(path, value, optionsOrWork, lastArgument) {
+    checkText("value", value);
+    const [options, work] = splitArguments(optionsOrWork, lastArgument);
+    const terms = termsOf(path, options, value);
+    for (const retries = new Retrier(this.#report); ; ) {
+      const outcome = await this.#hold(terms, retries, work);
+      if ("value" in outcome) return outcome.value;
+      this.#report(outcome.lost);
+    }
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  async leader(path, { signal } = {}) {
+    return (await read(this.#gateway, LEADER, path, signal)).value;
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  async get(path, { signal } = {}) {
+    return (await read(this.#gateway, NODE, path, signal)).value;
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  async children(path, { signal } = {}) {
+    return (await read(this.#gateway, CHILDREN, path, signal)).value;
+  }
+
+  /**
+   * @param {string} path
+   * @param {string | Uint8Array} content
+   * @param {api.PutOptions} [options]
+   */
+  put(path, content, options = {}) {
+    return write(this.#gateway, path, { method: "PUT", body: content }, options);
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.DeleteOptions} [options]
+   */
+  async delete(path, options = {}) {
+    await write(this.#gateway, path, { method: "DELETE" }, options);
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  watch(path, { signal } = {}) {
+    return watch(this.#gateway, NODE, path, signal, this.#report);
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  watchChildren(path, { signal } = {}) {
+    return watch(this.#gateway, CHILDREN, path, signal, this.#report);
+  }
+
+  /**
+   * @param {string} path
+   * @param {api.Abortable} [options]
+   */
+  watchLeader(path, { signal } = {}) {
+    return watch(this.#gateway, LEADER, path, signal, this.#report);
+  }
+
+  /**
+   * @template T
+   * @param {Terms} terms
+   * @param {Retrier} retries
+   * @param {api.Work<T>} work
+   */
+  async #hold(terms, retries, work) {
+    const claim = await this.#acquire(terms, retries);
+    try {
+      return await claim.hold(work, terms.signal);
+    } finally {
+      await this.#end(claim, RELEASE_WAIT);
+    }
+  }
+
+  /**
+   * Waits for claims until one is granted.
+   * @param {Terms} terms
+   * @param {Retrier} retries
+   */
+  async #acquire(terms, retries) {
+    const { signal } = terms;
+    const deadline = performance.now() + terms.timeout;
+    const left = () => deadline - performance.now();
+    while (!signal?.aborted && left() > 0) {
+      const claim = await this.#awaitClaim(terms, left(), retries);
+      if (!claim) break;
+      const { granted, failure } = claim;
+      if (granted && !signal?.aborted) {
+        retries.succeeded();
+        return claim;
+      }
+      await this.#end(claim, GIVE_UP_WAIT);
+      if (!failure) break;
+      if (terms.once) throw failure;
+      await wait({ timeout: Math.min(retries.pauseAfter(failure), left()), signal });
+    }
+    signal?.throwIfAborted();
+    const trouble = retries.trouble ? ` (${retries.trouble.message})` : "";
+    throw new CoordError("TIMEOUT", `"${terms.path}": the lock was not granted in time${trouble}`);
+  }
+
+  /**
+   * Resolves with a claim that is granted or has failed, or with undefined if the caller gives up.
+   * @param {Terms} terms
+   * @param {number} timeout
+   * @param {Retrier} retries
+   */
+  async #awaitClaim(terms, timeout, retries) {
+    renewer.prepare();
+    // A try must not get the refusal of an earlier one.
+    const key = terms.once ? terms : `${terms.margin} ${terms.body}`;
+    const line = this.#lines.get(key) ?? new Line(this.#gateway, terms, this.#report);
+    this.#lines.set(key, line);
+    /** @type {import("./line.js").Caller} */
+    const caller = { wake() {} };
+    const promise = new Promise((resolve) => (caller.wake = () => resolve(undefined)));
+    line.join(caller);
+    await wait({ promise, timeout, signal: terms.signal });
+    const surplus = line.leave(caller);
+    if (line.isEmpty && this.#lines.get(key) === line) this.#lines.delete(key);
+    retries.reached ||= line.reached;
+    if (surplus) await this.#end(surplus, GIVE_UP_WAIT);
+    return caller.outcome;
+  }
+
+  /**
+   * @param {Claim} claim
+   * @param {number} timeout
+   */
+  #end(claim, timeout) {
+    const ending = claim.end().finally(() => this.#endings.delete(ending));
+    this.#endings.add(ending);
+    return wait({ promise: ending, timeout });
+  }
+
+  async close() {
+    await Promise.all(this.#endings);
+    this.#gateway.close();
+  }
+}

@@ -1,0 +1,66 @@
+const TEMPORARY = new Set([
+  "UNREACHABLE",
+  "UNAVAILABLE",
+  "TIMEOUT",
+  "MAYBE_APPLIED",
+  "THROTTLED",
+  "EXPIRED",
+  "JEOPARDY",
+  "CANCELLED",
+  "INSTANCE_GONE",
+]);
+
+export class CoordError extends Error {
+  name = "CoordError";
+
+  /**
+   * @param {string} code
+   * @param {string} message
+   * @param {{ cause?: unknown }} [options]
+   */
+  constructor(code, message, options) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+export class LostError extends CoordError {
+  name = "LostError";
+
+  /**
+   * @param {string} reason
+   * @param {string} message
+   * @param {{ cause?: unknown }} [options]
+   */
+  constructor(reason, message, options) {
+    super("LOST", message, options);
+    this.reason = reason;
+  }
+}
+
+/**
+ * Whether the same request may succeed later.
+ * @param {CoordError} error
+ */
+export function isTemporary(error) {
+  return TEMPORARY.has(error.code);
+}
+
+/**
+ * Whether no connection could be made.
+ * @param {CoordError} error
+ */
+export function isUnsent(error) {
+  const cause = /** @type {{ syscall?: string, errors?: unknown[] } | undefined} */ (error.cause);
+  // A name with several addresses fails with an AggregateError.
+  return cause?.syscall === "connect" || cause?.syscall === "getaddrinfo" || !!cause?.errors;
+}
+
+/**
+ * Returns what was caught if it is a failed request, and throws anything else again.
+ * @param {unknown} error
+ */
+export function asFailure(error) {
+  if (error instanceof CoordError) return error;
+  throw error;
+}

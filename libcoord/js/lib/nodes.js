@@ -1,0 +1,165 @@
+import { CoordError, asFailure, isUnsent } from "./errors.js";
+import { checkPath, checkText, parse } from "./gateway.js";
+import { Retrier, wait } from "./retry.js";
+
+/**
+ * @import { Child, Leader, Node, PutOptions } from "../index.js"
+ * @import { Gateway, Request, Response } from "./gateway.js"
+ */
+
+/**
+ * Something about a path that can be read and watched.
+ * @template T
+ * @typedef {object} View
+ * @property {string} route
+ * @property {() => T} missing
+ * @property {(response: Response) => T | undefined} decode
+ */
+
+const CALL_TIMEOUT = 30_000;
+const WATCH_WAIT = 20_000; // the gateway then answers even without a change
+
+/**
+ * 0 if the ETag is not a gateway's. A proxy may have added W/.
+ * @param {Response} response
+ */
+function generationOf(response) {
+  return Number(/^(?:W\/)?"(\d+)"$/.exec(response.etag)?.[1] ?? 0);
+}
+
+/**
+ * @param {any} object has the field as text, or as base64
+ * @param {string} name
+ */
+function bytesOf(object, name) {
+  return name in object
+    ? Buffer.from(object[name])
+    : Buffer.from(object[`${name}_base64`], "base64");
+}
+
+/**
+ * @param {Buffer} content
+ * @param {number} generation
+ */
+function nodeOf(content, generation) {
+  return { content, text: content.toString(), generation };
+}
+
+/** @type {View<Node | null>} */
+export const NODE = {
+  route: "/v1/nodes/",
+  missing: () => null,
+  decode: (response) => nodeOf(response.body, generationOf(response)),
+};
+
+/** @type {View<Child[]>} */
+export const CHILDREN = {
+  route: "/v1/children/",
+  missing: () => [],
+  decode: (response) =>
+    parse(response)?.children?.map((/** @type {any} */ child) => ({
+      name: child.name,
+      held: child.held === true,
+      ...nodeOf(bytesOf(child, "content"), child.content_generation),
+    })),
+};
+
+/** @type {View<Leader | null>} */
+export const LEADER = {
+  route: "/v1/leaders/",
+  missing: () => null,
+  decode(response) {
+    const body = parse(response);
+    if (!body?.sequencer) return undefined;
+    return {
+      value: bytesOf(body, "value").toString(),
+      token: body.token,
+      sequencer: body.sequencer,
+    };
+  },
+};
+
+/**
+ * With a known ETag, it waits for another, and returns the known one if nothing has changed.
+ * @template T
+ * @param {Gateway} gateway
+ * @param {View<T>} view
+ * @param {string} path
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<{ value: T, etag: string }>}
+ */
+export async function read(gateway, view, path, signal, known = "") {
+  checkPath(path);
+  const response = await gateway.send({
+    method: "GET",
+    target: view.route + encodeURIComponent(path) + (known && `?wait_ms=${WATCH_WAIT}`),
+    headers: known ? { "if-none-match": known } : {},
+    timeout: CALL_TIMEOUT,
+    signal,
+  });
+  const { status, etag } = response;
+  if (status === 304 && known) return { value: view.missing(), etag: known };
+  if (status === 404 && etag === '"0"') return { value: view.missing(), etag };
+  const value = status === 200 && generationOf(response) ? view.decode(response) : undefined;
+  if (value === undefined) throw gateway.refusal(path, response);
+  return { value, etag };
+}
+
+/**
+ * @template T
+ * @param {Gateway} gateway
+ * @param {View<T>} view
+ * @param {string} path
+ * @param {AbortSignal | undefined} signal
+ * @param {(error: CoordError) => void} report
+ * @returns {AsyncGenerator<T, void>}
+ */
+export async function* watch(gateway, view, path, signal, report) {
+  const retries = new Retrier(report);
+  for (let known = ""; ; ) {
+    let state;
+    try {
+      state = await read(gateway, view, path, signal, known);
+    } catch (error) {
+      signal?.throwIfAborted();
+      await wait({ timeout: retries.pauseAfter(asFailure(error)), signal });
+      continue;
+    }
+    retries.succeeded();
+    if (state.etag !== known) yield state.value;
+    known = state.etag;
+  }
+}
+
+/**
+ * Resolves with the new generation, or with 0 after a DELETE.
+ * @param {Gateway} gateway
+ * @param {string} path
+ * @param {Pick<Request, "method" | "body">} request
+ * @param {PutOptions} options
+ */
+export async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, signal }) {
+  checkPath(path);
+  if (request.method === "PUT" && !(request.body instanceof Uint8Array))
+    checkText("content", request.body);
+  const fence = ifHeld === undefined ? "" : `?if_seq=${encodeURIComponent(ifHeld.sequencer)}`;
+  const headers = {
+    ...(ifGeneration !== undefined && { "if-match": `"${ifGeneration}"` }),
+    ...(ifAbsent && { "if-none-match": "*" }),
+  };
+  let response;
+  try {
+    const target = NODE.route + encodeURIComponent(path) + fence;
+    response = await gateway.send({ ...request, target, headers, signal, timeout: CALL_TIMEOUT });
+    const generation = generationOf(response);
+    if (request.method === "PUT" ? response.status === 200 && generation : response.status === 204)
+      return generation;
+    throw gateway.refusal(path, response);
+  } catch (error) {
+    const failure = asFailure(error);
+    // A proxy's 5xx leaves open whether it has passed the request on.
+    if (failure.code !== "UNREACHABLE" || isUnsent(failure) || (response && response.status < 500))
+      throw failure;
+    throw new CoordError("MAYBE_APPLIED", `"${path}": ${failure.message}`, { cause: failure });
+  }
+}

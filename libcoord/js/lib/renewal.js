@@ -1,0 +1,79 @@
+import { asFailure } from "./errors.js";
+import { parse } from "./gateway.js";
+import { now } from "./lease.js";
+import { Backoff, wait } from "./retry.js";
+
+/**
+ * @import { CoordError } from "./errors.js"
+ * @import { Gateway, Request } from "./gateway.js"
+ * @import { Instant } from "./lease.js"
+ */
+
+/**
+ * @typedef {object} Answer The gateway's report on a claim.
+ * @property {string} id
+ * @property {string} state
+ * @property {number} token
+ * @property {string} sequencer
+ * @property {string} reason of a loss
+ * @property {string} text
+ * @property {string} [error] of a refusal
+ * @property {Instant} until
+ * @property {Instant} received
+ *
+ * @typedef {{ id: string, path: string, ttl: number }} Renewable
+ */
+
+/** @param {string} id */
+export function targetOf(id) {
+  return `/v1/locks/${encodeURIComponent(id)}`;
+}
+
+/**
+ * @param {Gateway} gateway
+ * @param {string} path
+ * @param {Request} request
+ * @returns {Promise<Answer>}
+ */
+export async function ask(gateway, path, request) {
+  const sent = now(); // before the request, because its answer may come late
+  const response = await gateway.send(request);
+  const body = parse(response);
+  if (typeof body?.id !== "string" || typeof body.safe_ms !== "number")
+    throw gateway.refusal(path, response);
+  const until = { monotonic: sent.monotonic + body.safe_ms, wall: sent.wall + body.safe_ms };
+  return {
+    reason: "unknown",
+    text: "the gateway gives no reason",
+    ...body,
+    until,
+    received: now(),
+  };
+}
+
+/**
+ * Resolves with the next answer, or with undefined once the claim is ending. The gateway holds the
+ * answer back for up to a sixth of the ttl while the state is the one seen. A repetition asks for
+ * it at once.
+ * @param {Gateway} gateway
+ * @param {Renewable} claim
+ * @param {string} seen
+ * @param {AbortSignal} ending
+ * @param {(error: CoordError) => void} onFailure throws to give up
+ */
+export async function renew(gateway, { id, path, ttl }, seen, ending, onFailure) {
+  const pauses = new Backoff();
+  for (let query = `?seen=${encodeURIComponent(seen)}`; !ending.aborted; query = "") {
+    try {
+      return await ask(gateway, path, {
+        method: "POST",
+        target: targetOf(id) + query,
+        timeout: ttl / 4,
+      });
+    } catch (error) {
+      onFailure(asFailure(error));
+    }
+    await wait({ timeout: pauses.next(ttl / 10), signal: ending });
+  }
+  return undefined;
+}

@@ -1,0 +1,52 @@
+// The thread that renews all grants of the process; see renewer.js.
+import { workerData } from "node:worker_threads";
+
+import { Gateway } from "./gateway.js";
+import { renew } from "./renewal.js";
+
+/**
+ * @import { Endpoint } from "./gateway.js"
+ * @import { Renewable } from "./renewal.js"
+ */
+
+// A lock that is released sooner costs no renewal.
+const FIRST_RENEWAL = 50;
+
+/** @type {import("node:worker_threads").MessagePort} */
+const port = workerData;
+/** @type {Map<string, { timer: NodeJS.Timeout, ending?: AbortController }>} */
+const grants = new Map();
+
+/**
+ * Renews until the work has ended, also after a warning.
+ * @param {Endpoint} endpoint
+ * @param {Renewable} claim
+ * @param {AbortSignal} ending
+ */
+async function keep(endpoint, claim, ending) {
+  const gateway = new Gateway(endpoint);
+  for (let state = "held"; state !== "lost"; ) {
+    const answer = await renew(gateway, claim, state, ending, ({ code, message }) =>
+      port.postMessage({ id: claim.id, failure: { code, message } }),
+    );
+    if (!answer) break;
+    port.postMessage({ id: claim.id, answer });
+    state = answer.state;
+  }
+  gateway.close();
+}
+
+port.on("message", ({ endpoint, claim, stop }) => {
+  if (stop) {
+    clearTimeout(grants.get(stop)?.timer);
+    grants.get(stop)?.ending?.abort();
+    grants.delete(stop);
+    return;
+  }
+  const timer = setTimeout(() => {
+    const ending = new AbortController();
+    grants.set(claim.id, { timer, ending });
+    void keep(endpoint, claim, ending.signal);
+  }, FIRST_RENEWAL);
+  grants.set(claim.id, { timer });
+});
