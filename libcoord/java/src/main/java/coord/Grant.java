@@ -1,0 +1,98 @@
+package coord;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * A lock that is held, and renewed in the background until {@link #close}. A grant belongs to no
+ * thread: pass it to whatever needs the lock.
+ *
+ * <p>If the renewals fail, or if somebody takes the lock by force, the grant becomes lost before
+ * the lock can pass on. The work must then stop within {@link #safeFor}. A process can pause at any
+ * point, so the protected resource should also refuse a {@link #token} below the highest that it
+ * has seen.
+ */
+public final class Grant implements AutoCloseable {
+
+  private final Claim claim;
+  private final Lease lease;
+  private final long token;
+  private final String sequencer;
+
+  Grant(Claim claim, Lease lease, long token, String sequencer) {
+    this.claim = claim;
+    this.lease = lease;
+    this.token = token;
+    this.sequencer = sequencer;
+  }
+
+  /** Returns the fencing token, which rises with each grant of the lock. */
+  public long token() {
+    return token;
+  }
+
+  /** Returns the text that names this grant to the cell. */
+  public String sequencer() {
+    return sequencer;
+  }
+
+  /**
+   * Returns for how long nobody else can get the lock. It reads the clocks, so it is right after a
+   * pause or a suspend. After a loss it only counts down, and after {@link #close} it is zero.
+   */
+  public Duration safeFor() {
+    return Duration.ofNanos(lease.check());
+  }
+
+  /** Returns whether the work must stop. It reads the clocks, and once it is true, it stays so. */
+  public boolean lost() {
+    return lease.loss() != null;
+  }
+
+  /**
+   * Returns a future that completes with the loss, for example to interrupt or cancel the work. It
+   * never completes if the grant is closed before.
+   */
+  public CompletableFuture<Loss> onLoss() {
+    return lease.warning.copy();
+  }
+
+  /** Waits at most so long for a loss, and returns {@link #lost}. It paces a leader's loop. */
+  public boolean awaitLoss(Duration limit) throws InterruptedException {
+    try {
+      lease.warning.get(TimeUnit.NANOSECONDS.convert(limit), TimeUnit.NANOSECONDS);
+      return true;
+    } catch (TimeoutException | ExecutionException e) {
+      return lost();
+    }
+  }
+
+  /**
+   * Releases the lock, also in a thread that is interrupted. Call it only after the work has ended.
+   * A second call does nothing.
+   *
+   * @throws LockLostException if the grant was lost before this call
+   */
+  @Override
+  public void close() {
+    if (release() && lost()) {
+      throw new LockLostException(lease.loss());
+    }
+  }
+
+  /** Returns false if it was released before. */
+  boolean release() {
+    boolean first = lease.end();
+    if (first) {
+      claim.unlock();
+    }
+    return first;
+  }
+
+  Loss loss() {
+    return lease.loss();
+  }
+}

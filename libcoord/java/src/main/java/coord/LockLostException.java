@@ -1,0 +1,19 @@
+package coord;
+
+/** The work was told to stop, because its lock was about to pass on. */
+public final class LockLostException extends CoordException {
+
+  private static final long serialVersionUID = 1L;
+
+  private final Loss loss;
+
+  LockLostException(Loss loss) {
+    super(LOST, loss.toString());
+    this.loss = loss;
+  }
+
+  /** Returns why the lock was lost. */
+  public Loss loss() {
+    return loss;
+  }
+}

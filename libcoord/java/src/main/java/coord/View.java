@@ -1,0 +1,101 @@
+package coord;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import java.net.http.HttpRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Something about a path that can be read and watched.
+ *
+ * @param decode returns null for an answer that is not a gateway's
+ */
+record View<T>(String route, T missing, Function<Gateway.Response, T> decode) {
+  static final Duration CALL_TIMEOUT = Duration.ofSeconds(30);
+  // The gateway then answers even without a change.
+  private static final Duration WATCH_WAIT = Duration.ofSeconds(20);
+
+  static final View<Optional<Node>> NODE = new View<>("/v1/nodes/", Optional.empty(), response ->
+    Optional.of(new Node(response.body(), response.generation()))
+  );
+  static final View<List<Child>> CHILDREN = new View<>(
+    "/v1/children/",
+    List.of(),
+    View::childrenOf
+  );
+  static final View<Optional<Leader>> LEADER = new View<>(
+    "/v1/leaders/",
+    Optional.empty(),
+    View::leaderOf
+  );
+
+  record State<T>(T value, String etag) {}
+
+  private static byte[] bytesOf(JsonObject object, String name) {
+    String text = Gateway.text(object, name);
+    return text != null
+      ? text.getBytes(UTF_8)
+      : Base64.getDecoder().decode(Gateway.text(object, name + "_base64"));
+  }
+
+  private static List<Child> childrenOf(Gateway.Response response) {
+    JsonElement array = response.json().get("children");
+    if (array == null || !array.isJsonArray()) {
+      return null;
+    }
+    List<Child> children = new ArrayList<>();
+    for (JsonElement element : array.getAsJsonArray()) {
+      JsonObject child = element.getAsJsonObject();
+      Node node = new Node(bytesOf(child, "content"), child.get("content_generation").getAsLong());
+      children.add(
+        new Child(
+          Gateway.text(child, "name"),
+          node,
+          Boolean.parseBoolean(Gateway.text(child, "held"))
+        )
+      );
+    }
+    return List.copyOf(children);
+  }
+
+  private static Optional<Leader> leaderOf(Gateway.Response response) {
+    JsonObject body = response.json();
+    if (!body.has("sequencer")) {
+      return null;
+    }
+    String value = new String(bytesOf(body, "value"), UTF_8);
+    return Optional.of(
+      new Leader(value, body.get("token").getAsLong(), Gateway.text(body, "sequencer"))
+    );
+  }
+
+  /** With a known ETag, it waits for another, and returns the known one if nothing has changed. */
+  State<T> read(Gateway gateway, String path, String known) throws InterruptedException {
+    Gateway.checkPath(path);
+    String target = route + Gateway.encode(path);
+    HttpRequest.Builder request = known == null
+      ? gateway.request(target)
+      : gateway
+        .request(target + "?wait_ms=" + WATCH_WAIT.toMillis())
+        .header("If-None-Match", known);
+    Gateway.Response response = gateway.send(request, CALL_TIMEOUT);
+    if (response.status() == 304 && known != null) {
+      return new State<>(missing, known);
+    }
+    if (response.status() == 404 && response.etag().equals("\"0\"")) {
+      return new State<>(missing, response.etag());
+    }
+    T value = response.status() == 200 && response.isTagged() ? decode.apply(response) : null;
+    if (value == null) {
+      throw gateway.refusal(path, response);
+    }
+    return new State<>(value, response.etag());
+  }
+}
