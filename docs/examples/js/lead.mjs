@@ -1,0 +1,23 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { Cell } from "coord-client";
+
+const shutdown = new AbortController();
+for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => shutdown.abort());
+
+async function schedule(grant) {
+  for (;;) {
+    console.log("leading with the token", grant.token);
+    await sleep(1000, undefined, { signal: grant.signal });
+  }
+}
+
+try {
+  await new Cell().lead(
+    "/scheduler/leader",
+    "10.0.0.7:8080",
+    { signal: shutdown.signal },
+    schedule,
+  );
+} catch (error) {
+  if (!shutdown.signal.aborted) throw error;
+}
