@@ -253,8 +253,9 @@ class Rules(Scene):
     def test_6_retries_back_off(self):
         self.proxy.rule = lambda _: Fate(status=502 if self.proxy.exchanges else 0)
         self.call("get", watch=True)
-        cell.until(lambda: len(self.proxy.exchanges) > 5, 20, "five attempts")
-        self.assertGreater(self.proxy.exchanges[5].arrival - self.proxy.exchanges[1].arrival, 0.6)
+        cell.until(lambda: len(self.proxy.exchanges) > 7, 20, "seven attempts")
+        fifth, sixth, seventh = (one.arrival for one in self.proxy.exchanges[5:8])
+        self.assertGreater(min(sixth - fifth, seventh - sixth), 0.7)
 
     def test_7_only_the_grant_stands_for_the_lock(self):
         call = self.hold(**LONG)
