@@ -1,6 +1,7 @@
 """TCP proxies on loopback that cut single processes off, or deliver their answers late."""
 
 import contextlib
+import functools
 import glob
 import os
 import pathlib
@@ -42,14 +43,14 @@ class Network(contextlib.ExitStack):
         listener = self.enter_context(socket.create_server(("127.0.0.1", front)))
         self.callback(listener.shutdown, socket.SHUT_RDWR)
 
-        def carry(source: socket.socket, sink: socket.socket, client: str, answers: bool) -> None:
+        def carry(source: socket.socket, sink: socket.socket, client: Callable[[], str], answers: bool) -> None:
             with contextlib.suppress(OSError):
                 sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 while data := source.recv(1 << 16):
                     if answers and self.late == server_pid():
                         self.is_delaying.set()
                         time.sleep(self.delay_s)
-                    while self.cut and (self.cut == server_pid() or owns(self.cut, client)):
+                    while self.cut and (self.cut == server_pid() or owns(self.cut, client())):
                         time.sleep(0.05)
                     sink.sendall(data)
             with contextlib.suppress(OSError):
@@ -57,7 +58,8 @@ class Network(contextlib.ExitStack):
 
         def serve(near: socket.socket, peer: tuple[str, int]) -> None:
             with contextlib.suppress(OSError), near, socket.create_connection(("127.0.0.1", port)) as far:
-                client = socket_of(peer[1], front)
+                # Only a cut needs it, and it is slow on a machine with many sockets.
+                client = functools.cache(lambda: socket_of(peer[1], front))
                 back = threading.Thread(target=carry, args=(far, near, client, True), daemon=True)
                 back.start()
                 carry(near, far, client, False)
