@@ -35,12 +35,15 @@ static grpc_arg integer(const char *key, int value)
     return arg;
 }
 
+/* Without it a connection takes in 64 KiB for each round trip, and with it 4 MiB or twice what the
+ * link holds. It costs a ping at times. */
+#define WIDE_WINDOWS "grpc.http2.bdp_probe"
+
 #define COMMON                                                                                   \
     {"grpc.max_receive_message_length", RPC_PEER_MESSAGE_BYTES_MAX},                             \
         {"grpc.max_send_message_length",                                                         \
          RPC_PEER_MESSAGE_BYTES_MAX}, /* Each costs more than it brings for small messages. */   \
-        {"grpc.enable_channelz", 0}, {"grpc.http2.bdp_probe", 0},                                \
-        {"grpc.per_message_compression", 0},                                                     \
+        {"grpc.enable_channelz", 0}, {"grpc.per_message_compression", 0},                        \
         {"grpc.compression_enabled_algorithms_bitset", IDENTITY_ONLY},                           \
         {"grpc.max_metadata_size", RPC_METADATA_BYTES_MAX}, /* Without this a stopped peer on an \
                                                            idle stream is never noticed. */      \
@@ -84,6 +87,7 @@ static const struct setting peer_settings[] = {
     {"grpc.min_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.initial_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.use_local_subchannel_pool", 1},
+    {WIDE_WINDOWS, 1}, /* a member dials few connections, so their pings cost little */
     {"grpc.experimental.tcp_min_read_chunk_size", PEER_READ_BUFFER_BYTES},
     /* A proxy variable in the environment would hijack even loopback. */
     {"grpc.enable_http_proxy", 0},
@@ -103,9 +107,11 @@ static void fill(const struct setting *settings, size_t count, struct args *ret)
     ret->args.args = ret->list;
 }
 
-void rpc_args_server(struct args *ret)
+void rpc_args_server(bool is_distant, struct args *ret)
 {
     fill(server_settings, sizeof server_settings / sizeof server_settings[0], ret);
+    CHECK(ret->args.num_args < ARGS_MAX);
+    ret->list[ret->args.num_args++] = integer(WIDE_WINDOWS, is_distant);
 }
 
 static void fill_dialled(int ping_ms, int timeout_ms, struct args *ret)

@@ -64,10 +64,21 @@ struct peer {
 /* A posted request for the next call from anybody. */
 struct accept {
     struct rpc_tag tag;
-    struct port *port; /* borrowed */
+    struct port *port;   /* borrowed */
+    grpc_server *server; /* borrowed */
     grpc_call *call;
     grpc_call_details details;
     grpc_metadata_array metadata;
+};
+
+/* gRPC has one setting of windows for each server. So a port has one server for near connections,
+ * and one for distant ones. */
+enum { SERVER_NEAR, SERVER_DISTANT, SERVERS_COUNT };
+struct port_server {
+    grpc_server *server; /* owned */
+    struct accept accepts[RPC_ACCEPTS_POSTED];
+    struct rpc_tag down_tag;
+    bool is_down;
 };
 
 struct logged_refusal {
@@ -93,9 +104,9 @@ struct port_cell {
 };
 
 struct port {
-    const char *default_name;          /* borrowed; see port_set_default */
-    grpc_completion_queue *queue;      /* owned */
-    grpc_server *server;               /* owned */
+    const char *default_name;     /* borrowed; see port_set_default */
+    grpc_completion_queue *queue; /* owned */
+    struct port_server servers[SERVERS_COUNT];
     grpc_server_credentials *insecure; /* owned */
     struct door *door;                 /* owned: connections come from there */
     atomic_bool files_short;           /* as it says, and nobody was told yet */
@@ -122,10 +133,7 @@ struct port {
     int64_t emptied_ns;                     /* when the queue last had no completion */
     int64_t behind_since_ns;                /* clients' input waits since then; 0: none does */
 
-    struct accept accepts[RPC_ACCEPTS_POSTED];
-    bool stopping; /* nothing new */
-    bool server_down;
-    struct rpc_tag down_tag;
+    bool stopping;      /* nothing new */
     uint32_t calls_out; /* refusals and unary calls */
 
     /* Of all cells, so that they share one budget per round, in the order of arrival. */
@@ -234,7 +242,7 @@ struct args {
     grpc_channel_args args; /* points into list */
     grpc_arg list[ARGS_MAX];
 };
-void rpc_args_server(struct args *ret);
+void rpc_args_server(bool is_distant, struct args *ret);
 void rpc_args_peer(struct args *ret);
 /* A channel without TLS, with the settings for peers. */
 grpc_channel *rpc_plain_channel(const char *target);

@@ -134,7 +134,7 @@ static void link_on_message(struct rpc_tag *tag, bool ok)
     int64_t began_ns = is_paced ? clock_thread_ns() : 0;
     bool good = ok && message != NULL && !l->broken && !l->ended &&
                 rpc_message_bytes(l->rpc->port, message, &bytes);
-    /* Earlier releases send empty messages, which only flush their buffers. */
+    /* An empty message is only a sign of life. */
     if (good && bytes.length > 0 && l->peer->link == l) {
         struct replica_event event = {
             .kind = REPLICA_EVENT_PEER_MESSAGE,
@@ -159,6 +159,7 @@ struct link *link_new(struct peer *p)
     struct link *l = check_calloc(1, sizeof *l);
     l->rpc = p->rpc;
     l->peer = p;
+    l->sign_at_ns = NEVER_NS;
     l->details = grpc_empty_slice();
     grpc_metadata_array_init(&l->metadata);
     grpc_metadata_array_init(&l->trailing);

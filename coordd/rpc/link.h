@@ -12,7 +12,8 @@ struct link {
     grpc_call *call;       /* owned */
     struct rpc_tag on_start, on_message, on_written, on_end;
     uint32_t tags_out;
-    uint32_t seat; /* that a caller has named; 0 if we dialled */
+    uint32_t seat;      /* that a caller has named; 0 if we dialled */
+    int64_t sign_at_ns; /* of its next sign of life (links.c), or NEVER_NS */
     int64_t up_since_ns;
     bool up;      /* greeted: it carries messages */
     bool writing; /* at most one write at a time */

@@ -25,6 +25,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/net/trip.h"
 #include "coordd/rpc/link.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
@@ -33,6 +34,7 @@
 
 enum {
     REFUSAL_QUIET_MS = 60000, /* an equal refusal is told once in this time */
+    SIGN_OF_LIFE_MS = 250,    /* half of the silence after which the dialling side pings */
 };
 
 void peer_tell(struct peer *p, enum replica_link now)
@@ -191,6 +193,7 @@ void rpc_link_accept(struct rpc *rpc, grpc_call *call, const grpc_metadata_array
     l->call = call;
     l->seat = greeting_seat(metadata);
     l->on_end.done = link_on_accepted_end;
+    l->sign_at_ns = trip_is_long(from->fd) ? rpc_now_ns() : NEVER_NS;
     p->link = l;
 
     struct greeting g;
@@ -219,6 +222,17 @@ static bool peer_announce(struct peer *p)
     return true;
 }
 
+/* With a wide window, a ping can wait behind seconds of data on a narrow link, and its timeout
+ * would break the link. The dialling side sends none while it receives anything. */
+static void give_sign_of_life(struct link *l, int64_t now_ns)
+{
+    if (l == NULL || now_ns < l->sign_at_ns)
+        return;
+    l->sign_at_ns = now_ns + ms_to_ns(SIGN_OF_LIFE_MS);
+    if (!l->writing && l->queue_count == 0)
+        link_send(l, grpc_empty_slice());
+}
+
 bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
 {
     bool told = false;
@@ -228,6 +242,7 @@ bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
             told |= peer_announce(p);
         if (p->dial != NULL)
             told |= peer_continue_dial(p);
+        give_sign_of_life(p->link, now_ns);
         if (p->due_ns > now_ns)
             continue;
         p->due_ns = NEVER_NS;
@@ -242,8 +257,8 @@ bool rpc_links_serve_due(struct rpc *rpc, int64_t now_ns)
 int64_t rpc_links_wake_at_ns(const struct rpc *rpc)
 {
     int64_t at_ns = NEVER_NS;
-    for (uint32_t i = 0; i < rpc->peers_count; i++)
-        at_ns = ns_min(at_ns, rpc->peers[i].due_ns);
+    for (const struct peer *p = rpc->peers; p < rpc->peers + rpc->peers_count; p++)
+        at_ns = ns_min(ns_min(at_ns, p->due_ns), p->link == NULL ? NEVER_NS : p->link->sign_at_ns);
     return at_ns;
 }
 

@@ -54,7 +54,7 @@ static bool run(struct self_test *t, grpc_call *call, grpc_op op)
 static void connect_both(struct self_test *t, const int sockets[2])
 {
     struct args args;
-    rpc_args_server(&args);
+    rpc_args_server(false, &args);
     t->queue = grpc_completion_queue_create_for_next(NULL);
     t->server = grpc_server_create(&args.args, NULL);
     grpc_server_register_completion_queue(t->server, t->queue, NULL);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "coordd/net/listener.h"
+#include "coordd/net/trip.h"
 #include "coordd/rpc/credentials.h"
 #include "coordd/rpc/forward/forward.h"
 #include "libcoord/base/avl.h"
@@ -80,8 +81,8 @@ static void accept_post(struct accept *a)
     a->call = NULL;
     grpc_call_details_init(&a->details);
     grpc_metadata_array_init(&a->metadata);
-    grpc_call_error error = grpc_server_request_call(
-        port->server, &a->call, &a->details, &a->metadata, port->queue, port->queue, &a->tag);
+    grpc_call_error error = grpc_server_request_call(a->server, &a->call, &a->details, &a->metadata,
+                                                     port->queue, port->queue, &a->tag);
     CHECK(error == GRPC_CALL_OK);
 }
 
@@ -186,7 +187,8 @@ void port_wake(struct port *port)
 static void take_connection(void *context, int fd)
 {
     struct port *port = context;
-    grpc_server_add_channel_from_fd(port->server, fd, port->insecure);
+    int kind = trip_is_long(fd) ? SERVER_DISTANT : SERVER_NEAR;
+    grpc_server_add_channel_from_fd(port->servers[kind].server, fd, port->insecure);
 }
 
 static void note_shortage(void *context)
@@ -203,20 +205,29 @@ static void note_refusal(void *context, const char *from, const char *who, const
         port->take_refusal(port->context, from, who, reason);
 }
 
+static void start_server(struct port *port, int kind)
+{
+    struct port_server *s = &port->servers[kind];
+    struct args args;
+    rpc_args_server(kind == SERVER_DISTANT, &args);
+    s->server = grpc_server_create(&args.args, NULL);
+    grpc_server_register_completion_queue(s->server, port->queue, NULL);
+    grpc_server_start(s->server);
+    for (int i = 0; i < RPC_ACCEPTS_POSTED; i++) {
+        s->accepts[i] = (struct accept){
+            .tag = {.done = accept_done, .of_client = true}, .port = port, .server = s->server};
+        accept_post(&s->accepts[i]);
+    }
+}
+
 static enum rpc_result begin(struct port *port, struct listeners *listeners, char *why)
 {
     const struct door_calls calls = {.pass = take_connection,
                                      .is_short = note_shortage,
                                      .refused = note_refusal,
                                      .admission = port->admission};
-    grpc_server_start(port->server);
     /* Shows intake.c where gRPC polls, before there is any socket. */
     CHECK(rpc_next_completion(port, 0) == NULL);
-    for (int i = 0; i < RPC_ACCEPTS_POSTED; i++) {
-        port->accepts[i].tag = (struct rpc_tag){.done = accept_done, .of_client = true};
-        port->accepts[i].port = port;
-        accept_post(&port->accepts[i]);
-    }
     port->number = listeners->port;
     port->addresses = listeners->addresses;
     port->door = door_open(listeners, &calls, port);
@@ -264,13 +275,11 @@ enum rpc_result port_new(const struct port_options *options, struct port **ret, 
     list_init(&port->links_dirty);
     list_init(&port->links_paused);
 
-    struct args args;
-    rpc_args_server(&args);
     port->queue = grpc_completion_queue_create_for_next(NULL);
     /* A poll shows the intake which set gRPC uses, before the first link is dialled. */
     CHECK(rpc_next_completion(port, 0) == NULL);
-    port->server = grpc_server_create(&args.args, NULL);
-    grpc_server_register_completion_queue(port->server, port->queue, NULL);
+    for (int kind = 0; kind < SERVERS_COUNT; kind++)
+        start_server(port, kind);
     open_wake_call(port);
     port->insecure = grpc_insecure_server_credentials_create();
     struct listeners listeners = {.count = 0};
@@ -299,13 +308,14 @@ enum rpc_result port_try_listen(const char *listen, char *why)
 static void server_down(struct rpc_tag *tag, bool ok)
 {
     (void)ok;
-    container_of(tag, struct port, down_tag)->server_down = true;
+    container_of(tag, struct port_server, down_tag)->is_down = true;
 }
 
 static bool is_drained(struct port *port)
 {
     port_reap(port);
-    return port->server_down && port->calls_out == 0 && list_empty(&port->closed);
+    return port->servers[SERVER_NEAR].is_down && port->servers[SERVER_DISTANT].is_down &&
+           port->calls_out == 0 && list_empty(&port->closed);
 }
 
 static void drain(struct port *port, int64_t until_ns)
@@ -331,10 +341,13 @@ void port_stop(struct port *port)
         CHECK(port->cells[i].rpc == NULL);
     port->stopping = true;
     door_close(port->door);
-    port->down_tag.done = server_down;
-    grpc_server_shutdown_and_notify(port->server, port->queue, &port->down_tag);
+    for (struct port_server *s = port->servers; s < port->servers + SERVERS_COUNT; s++) {
+        s->down_tag.done = server_down;
+        grpc_server_shutdown_and_notify(s->server, port->queue, &s->down_tag);
+    }
     drain(port, now_ns + ms_to_ns(SHUTDOWN_POLITE_MS));
-    grpc_server_cancel_all_calls(port->server);
+    for (int kind = 0; kind < SERVERS_COUNT; kind++)
+        grpc_server_cancel_all_calls(port->servers[kind].server);
     drain(port, now_ns + ms_to_ns(SHUTDOWN_TOTAL_MS));
     CHECK(is_drained(port));
 }
@@ -346,7 +359,8 @@ void port_free(struct port *port)
     port_stop(port);
     grpc_call_unref(port->wake_call);
     grpc_channel_destroy(port->lame);
-    grpc_server_destroy(port->server);
+    for (int kind = 0; kind < SERVERS_COUNT; kind++)
+        grpc_server_destroy(port->servers[kind].server);
     grpc_server_credentials_release(port->insecure);
     rpc_queue_destroy(port->queue);
     blob_unref(port->shared_blob);
