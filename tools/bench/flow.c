@@ -23,6 +23,9 @@ static struct {
     uint32_t slots_left;
 } flow = {.mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
+/* For values of another size, because others count on the size of each key. */
+static const char own_size_path[] = "/bench/value";
+
 static void begin(struct slot *slot);
 
 static void on_done(void *context, const coord_result *result)
@@ -57,7 +60,10 @@ static void begin(struct slot *slot)
         return;
     }
     key_path((uint32_t)rand_r(&slot->random) % KEYS, path);
-    if (slot->kind == WRITE)
+    if (slot->kind == WRITE && options.value_bytes != VALUE_BYTES)
+        e = coord_set_async(s, own_size_path, value, options.value_bytes, NULL, CALL_MS, on_done,
+                            slot);
+    else if (slot->kind == WRITE)
         e = coord_set_async(s, path, value, VALUE_BYTES, NULL, CALL_MS, on_done, slot);
     else
         e = coord_get_async(s, path, CALL_MS, on_done, slot);
@@ -89,6 +95,8 @@ static void many(enum kind kind, uint32_t clients, uint32_t inflight)
     size_t operations = 0;
     keys_make();
     conns_open(clients);
+    if (options.value_bytes != VALUE_BYTES)
+        coord_node_close(node_open(conns[0].session, own_size_path));
     drive(kind, clients, inflight, LEAD_IN_MS / 1000.0);
     for (uint32_t i = 0; i < clients; i++)
         conns[i].latencies.count = 0;
@@ -137,12 +145,13 @@ static void once(enum kind kind, coord_session *s, const char *path)
 static void one_by_one(enum kind kind, uint32_t count, uint32_t pause_ms)
 {
     struct samples all = {.us = NULL};
-    char path[32] = "/bench/value";
+    char key[32];
+    const char *path = options.value_bytes == VALUE_BYTES ? key : own_size_path;
     keys_make();
     conns_open(1);
     if (options.value_bytes == VALUE_BYTES)
-        key_path(0, path);
-    else /* others count on the size of each key */
+        key_path(0, key);
+    else
         coord_node_close(node_open(conns[0].session, path));
     once(WRITE, conns[0].session, path);
     for (uint32_t i = 0; i < LATENCY_UNCOUNTED; i++)
@@ -250,6 +259,11 @@ static void write_steady(uint32_t per_second)
     conns_open(STEADY_CLIENTS);
     steady_measure(&(struct steady_service){write_due, sleep_ns}, per_second);
     conns_close(STEADY_CLIENTS);
+}
+
+void write_steady_100(void)
+{
+    write_steady(100);
 }
 
 void write_steady_3000(void)

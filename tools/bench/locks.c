@@ -90,10 +90,10 @@ static void lock_order(uint32_t client, const char *path)
 
 void lock_orders(void)
 {
-    conns_open(ORDER_CLIENTS);
+    conns_open(order_clients());
     coord_node_close(node_open(conns[0].session, ORDERS_PATH));
     orders_measure(lock_order);
-    conns_close(ORDER_CLIENTS);
+    conns_close(order_clients());
 }
 
 /* ---- a holder is killed ---- */

@@ -20,9 +20,10 @@ static const struct workload {
     {"write-throughput-1000", write_throughput_1000, false, "10 connections, 100 writes each"},
     {"write-throughput-100x1", write_throughput_100x1, false, "100 connections, 1 write each"},
     {"write-beside-readers", write_beside_readers, false, "1 writer beside 100 readers"},
-    {"write-keys", write_keys, true, "creates the 200,000 nodes that the next two need"},
+    {"write-keys", write_keys, true, "creates the 200,000 nodes that the next three need"},
     {"write-steady-3000", write_steady_3000, true, "3,000 writes a second, timed from when due"},
     {"write-steady-10000", write_steady_10000, true, "the same with 10,000"},
+    {"write-steady-100", write_steady_100, true, "the same with 100"},
     {"read-latency", read_latency, false, "1 connection, 2,000 reads one by one"},
     {"read-after-pause", read_after_pause, false, "1 connection, 50 reads 47 ms apart"},
     {"cached-read", read_cached, false, "1 connection, 2,000 batches of 1,000 cached reads"},
@@ -56,6 +57,7 @@ static const struct workload {
     {"rss-1m", nodes_1m, true, "memory for 1,000,000 new nodes"},
     {"rss-scattered", nodes_scattered, true, "100,000 new nodes with names in no order"},
     {"rss", servers_report_rss, true, "current memory of the servers"},
+    {"fill", fill, true, "--count new nodes of --bytes, with a server down; prints nothing"},
     {"warmup", only_warm_up, false, "load before other workloads; prints nothing"},
 };
 
@@ -74,7 +76,8 @@ static void usage(FILE *out)
           "  --count N         operations of a workload that counts them\n"
           "  --clients N       connections of write-throughput and read-throughput; default 10\n"
           "  --inflight N      total operations in flight on them; default 1000\n"
-          "  --bytes N         written and read by write-latency and read-latency; default 100\n"
+          "  --bytes N         of each value of write-latency, read-latency, write-throughput\n"
+          "                    and fill; default 100\n"
           "  --details         add a latency histogram and failover timelines\n"
           "  --witness         the holder of holder-killed has a witness\n"
           "  --restart CMD     a shell command that starts server {id} again, and returns\n"
@@ -172,6 +175,10 @@ int main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     options.arguments = argv;
     value_fill();
+    if (w->run == fill) {
+        fill();
+        return EXIT_SUCCESS;
+    }
     servers_find();
     if (!w->untouched) {
         progress_start("warm-up");

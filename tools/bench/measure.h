@@ -44,7 +44,8 @@ enum {
     NODES_100K = 100000,
     MAKERS = 10,
     MADE_AT_ONCE = 100, /* by each */
-    REST_MS = 2000,     /* until memory is looked at */
+    FILLED_AT_ONCE = 32,
+    REST_MS = 2000, /* until memory is looked at */
     SERVERS_MAX = 16,
     INFLIGHT_MAX = 100000,
     NS_PER_MS = 1000000,
@@ -58,7 +59,7 @@ struct bench_options {
     double warmup_s;            /* of load before */
     uint32_t count;             /* operations of a workload that counts them; 0: as defined */
     uint32_t clients, inflight; /* of a workload that leaves them open */
-    uint32_t value_bytes;       /* of what is written and read one by one */
+    uint32_t value_bytes;       /* of what is written, and read one by one */
     uint32_t repetition;
     bool details;
     bool witness; /* a holder that is killed has one */
@@ -124,7 +125,8 @@ void holders_kill(uint64_t (*succeed)(void));
 /* ---- orders.c ---- */
 
 #define ORDERS_PATH "/bench/orders"
-/* `cycle` locks and unlocks a new path. Each of the ORDER_CLIENTS calls it from its own thread. */
+uint32_t order_clients(void); /* --count, and at most ORDER_CLIENTS */
+/* `cycle` locks and unlocks a new path. Each of these clients calls it from its own thread. */
 void orders_measure(void (*cycle)(uint32_t client, const char *path));
 
 /* ---- steady.c ---- */

@@ -95,3 +95,22 @@ void write_keys(void)
 {
     make(count_or(STEADY_KEYS), key_path);
 }
+
+static void fill_one(uint32_t filler)
+{
+    coord_write_options create = COORD_WRITE_OPTIONS_INIT;
+    char path[32];
+    create.flags = COORD_CREATE | COORD_PARENTS;
+    for (uint32_t i = filler; i < count_or(KEYS); i += FILLED_AT_ONCE) {
+        (void)snprintf(path, sizeof path, "/bench/filled/%u", i);
+        check(coord_set(conns[0].session, path, value, options.value_bytes, &create, CALL_MS, NULL),
+              path);
+    }
+}
+
+void fill(void)
+{
+    conns_open(1);
+    in_parallel(FILLED_AT_ONCE, fill_one);
+    conns_close(1);
+}

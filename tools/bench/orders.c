@@ -25,16 +25,22 @@ static void *work(void *argument)
     return NULL;
 }
 
+uint32_t order_clients(void)
+{
+    return count_or(ORDER_CLIENTS) < ORDER_CLIENTS ? count_or(ORDER_CLIENTS) : ORDER_CLIENTS;
+}
+
 static void drive(void (*cycle)(uint32_t, const char *), double seconds, struct samples *all)
 {
     struct worker workers[ORDER_CLIENTS];
+    const uint32_t count = order_clients();
     uint64_t until_ns = clock_ns() + (uint64_t)(seconds * NS_PER_S);
-    for (uint32_t i = 0; i < ORDER_CLIENTS; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         workers[i] = (struct worker){.cycle = cycle, .client = i, .until_ns = until_ns};
         if (pthread_create(&workers[i].thread, NULL, work, &workers[i]) != 0)
             die("cannot start a thread");
     }
-    for (uint32_t i = 0; i < ORDER_CLIENTS; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         pthread_join(workers[i].thread, NULL);
         samples_move(all, &workers[i].latencies);
     }
@@ -48,7 +54,7 @@ void orders_measure(void (*cycle)(uint32_t client, const char *path))
     meter_start();
     drive(cycle, options.seconds, &all);
     meter_stop(all.count, true);
-    report_shape(ORDER_CLIENTS, ORDER_CLIENTS);
+    report_shape(order_clients(), order_clients());
     report_latencies("", &all);
     samples_release(&all);
 }

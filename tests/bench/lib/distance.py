@@ -30,20 +30,21 @@ def _unshare() -> bool:
     return ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0
 
 
-def isolate() -> None:
+def isolate() -> bool:
     """Call it before servers start. It keeps the devices out of the machine's own network."""
-    if _unshare():
+    if allowed := _unshare():
         run(["ip", "link", "set", "lo", "up"], COMMAND_S)
+    return allowed
 
 
-def _device(address: str, other: str) -> io.FileIO:
-    device = io.FileIO("/dev/net/tun", "r+")
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", DEVICE.encode(), IFF_TUN | IFF_NO_PI))
+def device(address: str, other: str) -> io.FileIO:
+    tun = io.FileIO("/dev/net/tun", "r+")
+    fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", DEVICE.encode(), IFF_TUN | IFF_NO_PI))
     with open(f"/proc/sys/net/ipv4/conf/{DEVICE}/route_localnet", "w", encoding="ascii") as setting:
         setting.write("1")
     for words in (f"address add {address}", "link set up", f"route add {other} src {address}"):
         run(["ip", *words.split(), "dev", DEVICE], COMMAND_S)
-    return device
+    return tun
 
 
 def _carry(one: io.FileIO, other: io.FileIO, work: concurrent.futures.Future) -> None:
@@ -67,7 +68,7 @@ def measure(command: list[str]) -> dict:
     with concurrent.futures.ThreadPoolExecutor(max_workers=1) as far_thread:
         if os.readlink(NAMESPACE) == ORIGINAL or not far_thread.submit(_unshare).result():
             raise RuntimeError("this workload needs the right to create network namespaces; run it as root")
-        with _device(NEAR, FAR) as near, far_thread.submit(_device, FAR, "127.0.0.1").result() as far:
+        with device(NEAR, FAR) as near, far_thread.submit(device, FAR, "127.0.0.1").result() as far:
             work = far_thread.submit(lambda: [_took_us(command) for _ in range(COUNT)])
             _carry(near, far, work)
     return {"ops": COUNT, "p50_us": statistics.median(work.result())}

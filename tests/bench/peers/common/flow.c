@@ -231,6 +231,14 @@ void make_nodes(uint32_t count)
     links_close(MAKERS);
 }
 
+void fill(void)
+{
+    links_open(1);
+    make(next_folder, 2, 1, 1);
+    make(next_node, count_or(KEYS), 1, FILLED_AT_ONCE);
+    links_close(1);
+}
+
 void make_keys(uint32_t count)
 {
     open_with_keys(MAKERS);

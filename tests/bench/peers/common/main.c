@@ -22,6 +22,8 @@ static bool run_flow(enum operation what, const char *shape)
         beside_readers();
     else if (what == WRITE && strcmp(shape, "keys") == 0)
         make_keys(count_or(STEADY_KEYS));
+    else if (what == WRITE && strcmp(shape, "steady-100") == 0)
+        steady(100);
     else if (what == WRITE && strcmp(shape, "steady-3000") == 0)
         steady(3000);
     else if (what == WRITE && strcmp(shape, "steady-10000") == 0)
@@ -48,6 +50,8 @@ static bool run(const char *name)
         make_nodes(count_or(NODES_100K));
     else if (strcmp(name, "mixed-throughput") == 0)
         alternating();
+    else if (strcmp(name, "leader") == 0)
+        report("\"leader\":%u,", server_leading());
     else if (strcmp(name, "rss") == 0)
         servers_report_rss();
     else
@@ -60,6 +64,8 @@ int main(int argc, char **argv)
     const char *name = peer_start(argc, argv);
     if (strcmp(name, "warmup") == 0)
         warm_up();
+    else if (strcmp(name, "fill") == 0)
+        fill();
     else if (run(name))
         report_end(service_name, name, peer.placement);
     else

@@ -42,6 +42,9 @@ static void take(int option, const char *name)
     case 'i':
         options.inflight = (uint32_t)option_number(name, optarg, INFLIGHT_MAX);
         break;
+    case 'b':
+        options.value_bytes = (uint32_t)option_number(name, optarg, VALUE_BYTES_MAX);
+        break;
     case 'd':
         options.details = true;
         break;
@@ -62,21 +65,14 @@ static void take(int option, const char *name)
 const char *peer_start(int argc, char **argv)
 {
     static const struct option known[] = {
-        {"endpoints", required_argument, NULL, 'e'},
-        {"pids", required_argument, NULL, 'p'},
-        {"placement", required_argument, NULL, 'a'},
-        {"cell-leader", required_argument, NULL, 'L'},
-        {"warmup", required_argument, NULL, 'w'},
-        {"seconds", required_argument, NULL, 's'},
-        {"count", required_argument, NULL, 'c'},
-        {"clients", required_argument, NULL, 'l'},
-        {"inflight", required_argument, NULL, 'i'},
-        {"details", no_argument, NULL, 'd'},
-        {"restart", required_argument, NULL, 'r'},
-        {"medium", required_argument, NULL, 'm'},
-        {"rep", required_argument, NULL, 'n'},
-        {"has-keys", no_argument, NULL, 'k'},
-        {NULL, 0, NULL, 0},
+        {"endpoints", required_argument, NULL, 'e'}, {"pids", required_argument, NULL, 'p'},
+        {"placement", required_argument, NULL, 'a'}, {"cell-leader", required_argument, NULL, 'L'},
+        {"warmup", required_argument, NULL, 'w'},    {"seconds", required_argument, NULL, 's'},
+        {"count", required_argument, NULL, 'c'},     {"clients", required_argument, NULL, 'l'},
+        {"inflight", required_argument, NULL, 'i'},  {"bytes", required_argument, NULL, 'b'},
+        {"details", no_argument, NULL, 'd'},         {"restart", required_argument, NULL, 'r'},
+        {"medium", required_argument, NULL, 'm'},    {"rep", required_argument, NULL, 'n'},
+        {"has-keys", no_argument, NULL, 'k'},        {NULL, 0, NULL, 0},
     };
     int option, index = 0;
     while ((option = getopt_long(argc, argv, "", known, &index)) != -1)

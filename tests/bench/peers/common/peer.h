@@ -59,6 +59,7 @@ void beside_readers(void); /* one writer, and stale reads */
 void alternating(void);    /* stale reads and writes in turn, on one connection */
 void make_nodes(uint32_t count);
 void make_keys(uint32_t count);
+void fill(void); /* --count new nodes of --bytes; a server may be down */
 void steady(uint32_t per_second);
 
 /* ---- supplied by each service ---- */

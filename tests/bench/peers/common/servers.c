@@ -58,21 +58,26 @@ void servers_report_rss(void)
     report("],");
 }
 
-/* Servers listen on loopback alone, so the port says all. */
-static uint16_t port_of(uint32_t number)
+/* An endpoint is IPV4:PORT. */
+static struct sockaddr_in address_of(uint32_t number)
 {
+    struct sockaddr_in to = {.sin_family = AF_INET};
     const char *at = options.endpoints;
+    char host[INET_ADDRSTRLEN];
     for (uint32_t i = 1; i < number; i++)
         at = strchr(at, ',') + 1;
-    at = strchr(at, ':');
-    return at == NULL ? 0 : (uint16_t)strtoul(at + 1, NULL, 10);
+    size_t length = strcspn(at, ":");
+    (void)snprintf(host, sizeof host, "%.*s", (int)length, at);
+    if (at[length] != ':' || inet_pton(AF_INET, host, &to.sin_addr) != 1)
+        die("endpoint %u is not IPV4:PORT", number);
+    to.sin_port = htons((uint16_t)strtoul(at + length + 1, NULL, 10));
+    return to;
 }
 
 int server_dial(uint32_t number)
 {
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port_of(number))};
+    struct sockaddr_in to = address_of(number);
     int on = 1, s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     if (s < 0 || setsockopt(s, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0)
         die("no socket: is the limit on open files too low?");
     if (connect(s, (struct sockaddr *)&to, sizeof to) == 0)

@@ -28,7 +28,7 @@ const (
 // untilDone repeats a request until one is acknowledged, and says when.
 func untilDone(request func(context.Context) error) time.Time {
 	for until := time.Now().Add(failoverLimit); time.Now().Before(until); time.Sleep(attemptPause) {
-		soon, cancel := context.WithTimeout(always, attemptLimit)
+		soon, cancel := context.WithTimeout(always, asked.attempt)
 		err := request(soon)
 		cancel()
 		if err == nil {

@@ -18,11 +18,14 @@ const (
 	memorySettles     = 2 * time.Second
 )
 
+// putValue is the value of put, of --bytes.
+var putValue string
+
 // A call is one operation on one key.
 type call func(c *clientv3.Client, key string) error
 
 func put(c *clientv3.Client, key string) error {
-	_, err := c.Put(always, key, value)
+	_, err := c.Put(always, key, putValue)
 	return err
 }
 
@@ -50,7 +53,17 @@ func haveKeys() {
 	if getWith(c, key(keysCount-1)) == nil {
 		return
 	}
-	inParallel(keysCount, func(i int) { must(put(c, key(i)), "make a key") })
+	inParallel(keysCount, func(i int) {
+		_, err := c.Put(always, key(i), value)
+		must(err, "make a key")
+	})
+}
+
+// fill makes --count new keys. A server may be down.
+func fill() {
+	c := dial(asked.endpoints...)
+	defer c.Close()
+	inParallel(countOr(keysCount), func(i int) { must(put(c, fmt.Sprint("/bench/filled/", i)), "fill") })
 }
 
 func oneByOne(do call) {

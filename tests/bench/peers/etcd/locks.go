@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ const (
 	cyclesCount     = 1000
 	cyclesUncounted = 20
 	contenders      = 50
+	orderClients    = 100
 	candidates      = 10
 	handOvers       = 50
 	leadsFor        = 20 * time.Millisecond
@@ -36,6 +38,28 @@ func lockCycle() {
 	}
 	m.stop(len(took), true)
 	tellShape(1, 1)
+	tellLatencies("", took)
+}
+
+// lockOrders takes a new lock for each order, with --count clients.
+func lockOrders() {
+	clients := placed(countOr(orderClients))
+	sessions := map[*clientv3.Client]*concurrency.Session{}
+	for _, c := range clients {
+		sessions[c] = openSession(c)
+	}
+	var orders int64
+	order := func(c *clientv3.Client, _ string) error {
+		lock := concurrency.NewMutex(sessions[c], fmt.Sprint("/bench/orders/", atomic.AddInt64(&orders, 1)))
+		if err := lock.Lock(always); err != nil {
+			return err
+		}
+		return lock.Unlock(always)
+	}
+	m := startMeter()
+	took := flow(order, clients, len(clients), m.began.Add(inSeconds(asked.seconds)))
+	m.stop(len(took), true)
+	tellShape(len(clients), len(clients))
 	tellLatencies("", took)
 }
 

@@ -27,6 +27,8 @@ type request struct {
 	inflight  int
 	rep       int
 	details   bool
+	bytes     int
+	attempt   time.Duration
 }
 
 var asked request
@@ -48,6 +50,7 @@ var workloads = map[string]func(){
 	"stale-read-throughput-100x1": func() { manyAtOnce(getStale, 100, 100) },
 	"lock-cycle":                  lockCycle,
 	"lock-contended":              lockContended,
+	"lock-orders":                 lockOrders,
 	"holder-killed":               holderKilled,
 	"hold":                        hold,
 	"election":                    func() { elect(false) },
@@ -60,6 +63,7 @@ var workloads = map[string]func(){
 	"sessions":                    func() { idleSessions(100, 2000) },
 	"sessions-2000conns":          func() { idleSessions(countOr(2000), 2000) },
 	"rss-100k":                    func() { makeKeys(100000) },
+	"fill":                        fill,
 	"rss":                         memoryNow,
 }
 
@@ -111,6 +115,8 @@ func main() {
 	flag.IntVar(&asked.inflight, "inflight", 1000, "their operations under way")
 	flag.IntVar(&asked.rep, "rep", 0, "for the line")
 	flag.BoolVar(&asked.details, "details", false, "also the distribution of latencies")
+	flag.IntVar(&asked.bytes, "bytes", len(value), "of each value that is written")
+	flag.DurationVar(&asked.attempt, "attempt", attemptLimit, "after which a write is tried again")
 	flag.Parse()
 	run, known := workloads[flag.Arg(0)]
 	if !known || flag.NArg() != 1 || *endpoints == "" || asked.pids == "" {
@@ -122,9 +128,10 @@ func main() {
 		fail("--clients and --inflight: one operation for each connection, or more")
 	}
 	asked.endpoints = strings.Split(*endpoints, ",")
+	putValue = strings.Repeat("x", asked.bytes)
 	run()
 	leaveSessions()
-	if flag.Arg(0) != "warmup" {
+	if flag.Arg(0) != "warmup" && flag.Arg(0) != "fill" {
 		printLine(flag.Arg(0))
 	}
 }

@@ -174,7 +174,7 @@ void link_ask(struct call *call)
     if (call->what == WRITE)
         ask_set(c, call->path);
     else if (call->what == MAKE)
-        ask_create(c, call->path, VALUE_BYTES, 0);
+        ask_create(c, call->path, options.value_bytes, 0);
     else
         ask_get(c, call->path, false);
     call->next = NULL;

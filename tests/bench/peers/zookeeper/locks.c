@@ -151,10 +151,10 @@ static void lock_order(uint32_t client, const char *path)
 
 void lock_orders(void)
 {
-    links_open(ORDER_CLIENTS);
+    links_open(order_clients());
     node_make(conns, ORDERS_PATH);
     orders_measure(lock_order);
-    links_close(ORDER_CLIENTS);
+    links_close(order_clients());
 }
 
 /* ---- elections ---- */

@@ -102,7 +102,7 @@ void ask_get(struct conn *c, const char *path, bool watch)
 void ask_set(struct conn *c, const char *path)
 {
     request_begin(c, SET, path);
-    put_bytes(c, value, VALUE_BYTES);
+    put_bytes(c, value, options.value_bytes);
     put(c, (uint32_t)ANY_VERSION, 4);
     frame_end(c);
 }

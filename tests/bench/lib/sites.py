@@ -1,0 +1,146 @@
+"""Five servers in three sites of 2, 2 and 1. Each site is a network namespace, and each packet between two sites waits."""
+
+import argparse
+import concurrent.futures
+import contextlib
+import json
+import os
+import shlex
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+
+import distance
+import prepare
+from machine import run
+from services import CELL, CLUSTER, LOAD_S, MEMBERS, READY_S, Peer, Service, generator_of
+from workloads import ETCD, OURS
+
+SITE_OF = (1, 1, 2, 2, 3)  # by server, from 1
+NETWORK = "192.0.2"
+POLL_S = 0.05
+CATCH_UP_S = 120
+
+
+def build(top: str) -> None:
+    for name in ("delay", "fixed_sync"):
+        run(["cc", "-std=c11", "-O2", f"-I{prepare.ROOT}", "-o", f"{top}/{name}", "-pthread",
+             f"{prepare.ROOT}/tests/bench/sites/{name}.c", f"{prepare.ROOT}/tools/bench/util.c"], prepare.BUILD_S)
+
+
+def _site(number: int, stack: contextlib.ExitStack) -> tuple[int, str]:
+    """Run it in a new thread. Returns the site's device, and the path of its namespace."""
+    if not distance.isolate():
+        raise RuntimeError("this benchmark needs the right to create network namespaces; run it as root")
+    device = stack.enter_context(distance.device(f"{NETWORK}.{number}", f"{NETWORK}.0/24"))
+    run(["ip", "link", "set", distance.DEVICE, "txqueuelen", "20000"], READY_S)
+    os.set_blocking(device.fileno(), False)
+    space = stack.enter_context(open(distance.NAMESPACE, "rb"))
+    return device.fileno(), f"/proc/{os.getpid()}/fd/{space.fileno()}"
+
+
+@contextlib.contextmanager
+def places(top: str, trip_ms: float, sync_ms: float) -> Iterator[list[dict]]:
+    """For each server its `host`, and the words before a command that runs there as `client` or as `server`."""
+    with contextlib.ExitStack() as stack:
+        made = {}
+        for number in sorted(set(SITE_OF)):
+            with concurrent.futures.ThreadPoolExecutor(max_workers=1) as thread:
+                made[number] = thread.submit(_site, number, stack).result()
+        devices = [device for device, _ in made.values()]
+        delay = stack.enter_context(subprocess.Popen([f"{top}/delay", str(500 * trip_ms), *map(str, devices)],
+                                                     pass_fds=devices))
+        stack.callback(delay.kill)
+        enter = {number: ["nsenter", f"--net={space}"] for number, (_, space) in made.items()}
+        yield [{"host": f"{NETWORK}.{site}", "client": enter[site],
+                "server": [*enter[site], f"{top}/fixed_sync", str(1000 * sync_ms)]} for site in SITE_OF]
+
+
+class Placed(Service):
+    """A subclass has start(), leader(), again(), generator() and endpoints."""
+
+    places: list[dict]
+
+    def at(self, server: int, command: list[str], seconds: float = READY_S) -> str:
+        return run(["env", f"CLUSTER_PLACES={json.dumps(self.places)}", *self.places[server - 1]["client"], *command],
+                   seconds)
+
+    def kill(self, server: int) -> None:
+        with open(f"{self.folder}/{server}.pid", encoding="ascii") as file:
+            os.kill(int(file.read()), signal.SIGKILL)
+
+
+class PlacedCoord(Placed):
+    def __init__(self, options: argparse.Namespace, top: str, where: list[dict]) -> None:
+        super().__init__(OURS, options, f"{options.data}/{OURS}")
+        self.places, self.top = where, top
+        self.endpoints = ",".join(f"{place['host']}:{7400 + i}" for i, place in enumerate(where))
+
+    def start(self) -> None:
+        coordd = f"{self.options.bin}/coordd"
+        members = ",".join(f"{i + 1}={address}" for i, address in enumerate(self.endpoints.split(",")))
+        os.makedirs(self.folder)
+        for number, place in enumerate(self.places, 1):
+            folder = f"{self.folder}/{number}"
+            run([coordd, "init", "--dir", folder, "--id", str(number), "--cell", CELL, "--members", members], READY_S)
+            with open(f"{folder}.sh", "w", encoding="utf-8") as file:
+                file.write(f"cd {shlex.quote(self.folder)} || exit 1\n"
+                           f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder])} "
+                           f"</dev/null >>{number}.log 2>&1 &\necho $! >{number}.pid\n")
+            run(["sh", f"{folder}.sh"], READY_S)
+        self._await_all()
+
+    def _members(self) -> list[dict]:
+        with contextlib.suppress(RuntimeError):
+            return json.loads(self.at(1, [f"{self.options.bin}/coordctl", "--endpoints", self.endpoints, "status",
+                                          "-o", "json"]))["members"]
+        return []
+
+    def _await_all(self) -> None:
+        until = time.monotonic() + CATCH_UP_S
+        while time.monotonic() < until:
+            members = self._members()
+            if (sorted(m["role"] for m in members) == ["follower"] * (MEMBERS - 1) + ["leader"]
+                    and len({m["applied"] for m in members}) == 1):
+                return
+            time.sleep(POLL_S)
+        raise RuntimeError(f"the members do not agree after {CATCH_UP_S} s")
+
+    def leader(self) -> int:
+        self._await_all()
+        return next(m["id"] for m in self._members() if m["role"] == "leader")
+
+    def again(self, server: int) -> None:
+        """Starts it, and returns when it has caught up."""
+        run(["sh", f"{self.folder}/{server}.sh"], READY_S)
+        self._await_all()
+
+    def generator(self, _workload: str, _large: bool) -> list[str]:
+        return [generator_of(OURS, self.top), "--endpoints", self.endpoints,
+                "--restart", f"sh {shlex.quote(self.folder)}/{{id}}.sh"]
+
+
+class PlacedPeer(Placed, Peer):
+    def __init__(self, name: str, options: argparse.Namespace, where: list[dict], trip_ms: float) -> None:
+        super().__init__(name, options, f"{options.data}/{name}")
+        self.places, self.trip_ms = where, trip_ms
+
+    def start(self) -> None:
+        self.at(1, [CLUSTER, self.name, "start", self.folder], LOAD_S)
+
+    def leader(self) -> int:
+        self.at(1, [CLUSTER, self.name, "wait", self.folder], LOAD_S)
+        return json.loads(self.at(1, [*self.generator("write-", False), "leader"]))["leader"]
+
+    def again(self, server: int) -> None:
+        self.at(1, [CLUSTER, self.name, "again", self.folder, str(server)], LOAD_S)
+
+    def generator(self, workload: str, large: bool) -> list[str]:
+        """etcd-frames has only small reads and writes."""
+        frames = self.name == ETCD and workload.startswith("write-") and not large
+        in_go = self.name == ETCD and not frames
+        return [f"{self.options.peers_bin}/{'etcd-frames' if frames else self.name + '-load'}",
+                "--endpoints", self.endpoints, "--pids", self.folder, "--restart", self.restart(),
+                "--placement", "follower" if workload == "failover" else "leader",
+                *(["--attempt", f"{50 + 2 * self.trip_ms}ms"] if in_go else [])]
