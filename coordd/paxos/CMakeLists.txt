@@ -1,5 +1,6 @@
 add_library(coord_paxos STATIC
     acceptor.c
+    distance.c
     effects.c
     election.c
     follower.c

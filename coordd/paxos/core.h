@@ -3,6 +3,7 @@
 #define COORD_PAXOS_CORE_H
 
 #include "coordd/paxos/acceptor.h"
+#include "coordd/paxos/distance.h"
 #include "coordd/paxos/hello.h"
 #include "coordd/paxos/leader.h"
 #include "coordd/paxos/paxos.h"
@@ -27,6 +28,7 @@ enum {
     BACKOFF_MIN_MS = 15,        /* after an attempt that came to nothing */
     BACKOFF_MAX_MS = 90,
     HEIR_LAG_MS = 250,    /* an heir's answers lag behind the quorum's by at most this and a trip */
+    HEIR_NEAR_MS = 1,     /* a smaller difference between round trips is noise */
     FETCH_RETRY_MS = 100, /* before a follower asks the next peer for a change of voters */
     FULL_RETRY_MS = 500,  /* between attempts to write when there was no space */
     LOW_STAND_MS = 100,   /* with a full disk one leaves the field to others so long */
@@ -55,10 +57,11 @@ struct election {
     uint64_t highest_ballot; /* that anybody reported */
     int64_t probe_until_ns;
     int64_t asked_ns, answered_ns; /* the Probe under way, and its last answer */
-    int64_t stand_at_ns;           /* not before */
-    bool spread;                   /* stand_at_ns bears in mind what the answers took */
-    uint32_t patience;             /* attempts since the last that found a quorum, bounded */
-    uint64_t heir_of; /* the ballot whose leader named this one after a change of voters; 0 */
+    int64_t rival_ns;    /* the first Probe of another since the last good leader; 0: none */
+    int64_t stand_at_ns; /* not before */
+    bool spread;         /* stand_at_ns bears in mind what the answers took */
+    uint32_t patience;   /* attempts since the last that found a quorum, bounded */
+    uint64_t heir_of;    /* the ballot whose leader named this one after a change of voters; 0 */
 };
 
 /* The state of the member_record in the storage (record.c). */
@@ -81,6 +84,7 @@ struct paxos {
     struct rollback rollback;
     struct hellos hellos;
     struct walls walls;
+    struct distances distances;
     struct record_state record;
     bool started; /* loading is over */
     struct prng prng;

@@ -30,11 +30,34 @@ void election_back_off(struct paxos *p)
         p->now_ns + ms_to_ns((int64_t)prng_between(&p->prng, BACKOFF_MIN_MS, BACKOFF_MAX_MS));
 }
 
-/* How fast answers can come is not known beforehand: each attempt that found no
+/* Whose answer is worth waiting for: those whose link stands, but for the leader
+ * that we miss. */
+static uint32_t expected(const struct paxos *p)
+{
+    uint32_t mask = (p->up_mask & p->membership.quorums.voters) | 1u << p->membership.self;
+    int leader = membership_index(&p->membership, p->leader_id);
+
+    if (leader >= 0 && (uint32_t)leader != p->membership.self)
+        mask &= ~(1u << (uint32_t)leader);
+    return mask;
+}
+
+static int64_t trip_ns(const struct paxos *p)
+{
+    return ns_min(distance_among(p, expected(p)), ms_to_ns(p->config.lease_ms));
+}
+
+/* The answers to a bid then come when this member's grant has ended. */
+static int64_t may_bid_ns(const struct paxos *p)
+{
+    return p->acceptor.grant_until_ns - trip_ns(p);
+}
+
+/* Answers take a round trip, and longer on a busy machine: each attempt that found no
  * quorum in its time gives the next one twice as much, up to a bound. */
 int64_t election_patience_ns(const struct paxos *p, int64_t ms)
 {
-    return ms_to_ns(ms) << p->election.patience;
+    return (ms_to_ns(ms) << p->election.patience) + trip_ns(p) * 3 / 2;
 }
 
 void election_lose_patience(struct paxos *p)
@@ -66,34 +89,26 @@ static void ask(struct paxos *p, struct paxos_effects *out)
     e->yielding = false;
     e->asked_ns = e->answered_ns = p->now_ns;
     e->spread = false;
-    e->stand_at_ns = ns_max(p->now_ns, p->acceptor.grant_until_ns) +
+    e->stand_at_ns = ns_max(p->now_ns, may_bid_ns(p)) +
                      (int64_t)prng_below(&p->prng, (uint64_t)ms_to_ns(STAGGER_MS)) +
                      (p->low ? ms_to_ns(LOW_STAND_MS) : 0);
     send_probe(p, false, out);
 }
 
-/* Whose answer is worth waiting for: those whose link stands, but for the leader
- * that we miss. */
-static uint32_t expected(const struct paxos *p)
-{
-    uint32_t mask = (p->up_mask & p->membership.quorums.voters) | 1u << p->membership.self;
-    int leader = membership_index(&p->membership, p->leader_id);
-
-    if (leader >= 0 && (uint32_t)leader != p->membership.self)
-        mask &= ~(1u << (uint32_t)leader);
-    return mask;
-}
-
 /* Two that stand within a one-way delay of each other both come to nothing. Where
  * the answers took long, draw anew from a span that is long beside that delay: all
- * asked at the same time because all had left the field to the same one. */
+ * asked at the same time because all had left the field to the same one.
+ *
+ * The time before a rival's first Probe came is a head start, and shortens the span. So the member
+ * nearest to the lost leader, which notices the loss first, usually succeeds it. */
 static void spread_out(struct paxos *p)
 {
     struct election *e = &p->election;
-    int64_t span_ns = (e->answered_ns - e->asked_ns) * STAGGER_ROUND_TRIPS;
+    int64_t contested_ns = e->rival_ns == 0 ? 0 : e->answered_ns - ns_max(e->asked_ns, e->rival_ns);
+    int64_t span_ns = contested_ns * STAGGER_ROUND_TRIPS;
 
     if (!e->spread && span_ns > ms_to_ns(STAGGER_MS))
-        e->stand_at_ns = ns_max(p->now_ns, p->acceptor.grant_until_ns) +
+        e->stand_at_ns = ns_max(p->now_ns, may_bid_ns(p)) +
                          (int64_t)prng_below(&p->prng, (uint64_t)span_ns) +
                          (p->low ? ms_to_ns(LOW_STAND_MS) : 0);
     e->spread = true;
@@ -120,8 +135,8 @@ static void judge(struct paxos *p, struct paxos_effects *out)
     if (!all && p->now_ns < e->probe_until_ns)
         return;
     spread_out(p);
-    if (!acceptor_free(&p->acceptor, p->now_ns) || p->now_ns < e->stand_at_ns)
-        return; /* what we granted has to run out first; judged again then */
+    if (p->now_ns < ns_max(may_bid_ns(p), e->stand_at_ns))
+        return; /* judged again then */
     send_probe(p, true, out);
 }
 
@@ -143,8 +158,8 @@ static bool has_won(const struct paxos *p)
            !(e->crossed && quorum_prepared(&p->membership.quorums, for_rival));
 }
 
-/* Late answers do not count: their senders may have accepted another bid since. A sync that ends
- * during the bid sends a grant, so this member may be bound again (A4). */
+/* Late answers do not count: their senders may have accepted another bid since. This member's grant
+ * may still last, or a sync that ended during the bid may have sent another (A4). */
 static void judge_bid(struct paxos *p, struct paxos_effects *out)
 {
     struct election *e = &p->election;
@@ -224,7 +239,8 @@ int64_t election_wake_at(const struct paxos *p)
     if (!election_can_stand(p))
         return NEVER_NS;
     if (e->probing) {
-        int64_t stand_at_ns = ns_max(e->stand_at_ns, p->acceptor.grant_until_ns);
+        int64_t stand_at_ns =
+            e->bidding ? p->acceptor.grant_until_ns : ns_max(e->stand_at_ns, may_bid_ns(p));
 
         return p->now_ns < stand_at_ns ? stand_at_ns
                                        : ns_max(e->probe_until_ns, p->now_ns + NS_PER_MS);
@@ -254,6 +270,8 @@ void election_on_probe(struct paxos *p, uint32_t from, const struct message *m,
 {
     struct message *answer = paxos_effects_send(out, 1u << from, MESSAGE_PROBED);
 
+    if (p->election.rival_ns == 0)
+        p->election.rival_ns = p->now_ns;
     answer->number = m->number;
     answer->happy = election_happy(p) && !learner_is_mute(p);
     if (m->bid && !answer->happy)

@@ -249,6 +249,7 @@ void follower_on_accept(struct paxos *p, uint32_t from, const struct message *m,
         p->election.happy_until_ns = p->now_ns + ms_to_ns(m->lease_ms);
         p->election.probing = false;
         p->election.patience = 0;
+        p->election.rival_ns = 0;
         health_on_announcement(p, m->chosen);
     }
     gap = take_entries(p, m, out);

@@ -10,8 +10,9 @@ static void repeat_later(struct paxos *p)
     p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, p->now_ns + ms_to_ns(HELLO_REPEAT_MS));
 }
 
-static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool ask,
-                       struct paxos_effects *out)
+/* `echo_ns` is the sending time of the Hello that this one answers, or 0. */
+static void send_with_echo(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool ask,
+                           int64_t echo_ns, struct paxos_effects *out)
 {
     struct buffer b = BUFFER_INIT, list = BUFFER_INIT;
 
@@ -26,11 +27,19 @@ static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool a
     buffer_put_u8(&b, ask);
     buffer_put_slice(&b, buffer_slice(&list));
     buffer_put_u64(&b, (uint64_t)(p->walls.own_ms + p->now_ns / NS_PER_MS));
+    buffer_put_u64(&b, (uint64_t)p->now_ns);
+    buffer_put_u64(&b, (uint64_t)echo_ns);
     paxos_effects_send(out, to_mask, MESSAGE_HELLO)->hello = blob_copy(buffer_slice(&b));
     out->sends[out->sends_count - 1].to_id = to_id;
     buffer_release(&list);
     buffer_release(&b);
     repeat_later(p);
+}
+
+static void send_hello(struct paxos *p, uint32_t to_mask, uint32_t to_id, bool ask,
+                       struct paxos_effects *out)
+{
+    send_with_echo(p, to_mask, to_id, ask, 0, out);
 }
 
 void hello_tell(struct paxos *p, uint32_t id, struct paxos_effects *out)
@@ -76,10 +85,11 @@ void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effect
 {
     if (!up || (p->up_mask >> place & 1) == 0)
         set_peer(p, place, (struct hello){0});
+    p->distances.links[place] = (struct link_trips){0};
     p->hellos.since_ns[place] = p->now_ns;
     p->hellos.ignored_mask &= ~(1u << place);
     if (up)
-        send_hello(p, 1u << place, 0, false, out);
+        send_hello(p, 1u << place, 0, true, out);
 }
 
 static void merge_hold(struct paxos *p, uint32_t hold, struct paxos_effects *out)
@@ -115,6 +125,8 @@ static bool decode(struct slice bytes, struct hello *h, bool *ret_asks, struct c
     *ret_asks = reader_u8(&r) != 0;
     h->version = cell_decode(reader_slice(&r), list) ? list->version : 0;
     h->wall_ms = r.left == 0 ? 0 : reader_u64(&r);
+    h->sent_ns = r.left == 0 ? 0 : (int64_t)reader_u64(&r);
+    h->echo_ns = r.left == 0 ? 0 : (int64_t)reader_u64(&r);
     return !r.failed;
 }
 
@@ -163,8 +175,8 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
         return;
     if (h.version > p->membership.list.version && list.level <= p->config.level)
         take_list(p, e->from, &list, out);
-    if (asks)
-        hello_tell(p, e->from, out);
+    if (asks) /* a first question is returned, so that both sides time a round trip */
+        send_with_echo(p, 0, e->from, h.sent_ns != 0 && h.echo_ns == 0, h.sent_ns, out);
     place = membership_index(&p->membership, e->from);
     if (place < 0 || h.level < p->record.level ||
         !membership_hear(&p->membership, (uint32_t)place, e->incarnation))
@@ -174,6 +186,7 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
     else if (hello_may_ask(p, 1u << place, p->leader.ballot) == 0)
         leader_on_link(p, (uint32_t)place, true, out); /* repeat what was withheld (HE3) */
     set_peer(p, (uint32_t)place, h);
+    distance_on_answer(p, (uint32_t)place, h.echo_ns);
     repeat_later(p); /* this Hello may be outdated, or the next one may get lost */
     merge_hold(p, h.hold, out);
     if (h.stored <= p->config.level)

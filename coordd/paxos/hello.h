@@ -15,8 +15,8 @@
  *        it cannot decode, and apply the commands behind it as unknown.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
- * the list: length (4) and bytes, and from level 3 on the Unix time in ms (8). A later program may
- * append fields. */
+ * the list: length (4) and bytes, from level 3 on the Unix time in ms (8), and from release 0.6.0
+ * on sent_ns (8) and echo_ns (8). A later program may append fields. */
 #ifndef COORD_PAXOS_HELLO_H
 #define COORD_PAXOS_HELLO_H
 
@@ -38,6 +38,8 @@ struct hello {
     bool has_state;
     uint64_t version; /* of its list */
     uint64_t wall_ms; /* 0: not told */
+    int64_t sent_ns;  /* by its sender's clock; 0: not told */
+    int64_t echo_ns;  /* sent_ns of the Hello that it answers, or 0 */
 };
 
 struct hellos {

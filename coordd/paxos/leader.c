@@ -6,6 +6,8 @@
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
 
+_Static_assert(LEADER_PEER_WINDOW + MESSAGE_ENTRIES_MAX <= LEADER_FLIGHT_MAX, "lengths has room");
+
 static int64_t lease_ns(const struct paxos *p)
 {
     return ms_to_ns(p->config.lease_ms);
@@ -174,6 +176,7 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
     l->began_ns = l->progress_ns = p->now_ns;
     p->election.happy_until_ns = p->now_ns + lease_ns(p);
     p->election.patience = 0;
+    p->election.rival_ns = p->distances.leader_ns = 0;
     for (uint32_t i = 0; i < p->membership.places; i++) {
         uint64_t known = r->from[i].done && r->from[i].chosen < chosen ? r->from[i].chosen : chosen;
 
@@ -554,7 +557,10 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->low = m->low;
         peer->granting = m->granted;
         health_on_accepted(peer, m, p->now_ns - sent_ns);
-        peer->fastest_ns = ns_min(peer->fastest_ns, p->now_ns - sent_ns);
+        if (p->now_ns - sent_ns < peer->fastest_ns) {
+            peer->fastest_ns = p->now_ns - sent_ns;
+            distance_on_fastest(p);
+        }
         peer->answered_round = m->round > peer->answered_round ? m->round : peer->answered_round;
         if (m->granted)
             lease_granted(p, from, m->round);
@@ -621,6 +627,7 @@ void leader_on_link(struct paxos *p, uint32_t from, bool up, struct paxos_effect
     p->leader.peers[from].probing = false;
     p->leader.peers[from].granting = false;
     reset_window(&p->leader.peers[from]);
+    distance_on_fastest(p);
     rewind_peer(p, &p->leader.peers[from]);
 }
 

@@ -51,7 +51,7 @@ struct message {
     uint64_t number;
     uint64_t hash[2]; /* of STATE_HASH */
     uint64_t state_bytes_max;
-    uint32_t chunk;
+    uint32_t chunk, ahead;
     uint32_t lease_ms, firm_ms;
     uint32_t fitness, unlinked;
     bool done, healthy, granted, gap, low, lease, stranger, happy, copied, unlogged, no_majority;

@@ -24,6 +24,9 @@
 
 enum {
     PAXOS_WINDOW = 4, /* slots proposed and not yet chosen */
+    /* The links to a distant quorum hold one further slot for each gap in the round trip. */
+    PAXOS_SLOT_GAP_NS = 400 * 1000,
+    PAXOS_WINDOW_MAX = 64,
     PAXOS_RATE_PPM_DEFAULT = 5000,
     PAXOS_LEASE_MS_DEFAULT = 350,
     PAXOS_FIRM_MS_DEFAULT = 15,
@@ -214,6 +217,9 @@ int64_t paxos_trip_ns(const struct paxos *p); /* a leader's to a quorum, smoothe
  * was sent. */
 uint64_t paxos_round(const struct paxos *p);
 bool paxos_round_answered(const struct paxos *p, uint64_t round);
+/* The round trip of the network alone to the nearest quorum; 0: not known. */
+int64_t paxos_distance_ns(const struct paxos *p);
+uint32_t paxos_window(const struct paxos *p); /* a leader's bound on paxos_outstanding */
 bool paxos_can_propose(const struct paxos *p);
 uint32_t paxos_outstanding(const struct paxos *p); /* slots proposed and not chosen */
 uint64_t paxos_next_slot(const struct paxos *p);   /* of the next proposal, when leading */

@@ -101,25 +101,38 @@ static bool can_lead_soon(const struct paxos *p, uint32_t index)
     return paxos_why_no_heir(p, p->membership.ids[index]) == NULL;
 }
 
+static bool is_much_nearer(const struct leader_peer *a, const struct leader_peer *b)
+{
+    return a->fastest_ns < b->fastest_ns / 2 - ms_to_ns(HEIR_NEAR_MS);
+}
+
+/* The higher priority wins, then the member nearer to this leader, then the longer log. */
+static bool is_preferred(const struct paxos *p, uint32_t index, uint32_t other)
+{
+    const struct cell_member *members = p->membership.list.members;
+    const struct leader_peer *a = &p->leader.peers[index], *b = &p->leader.peers[other];
+
+    if (members[index].priority != members[other].priority)
+        return members[index].priority > members[other].priority;
+    return is_much_nearer(a, b) || (!is_much_nearer(b, a) && a->held >= b->held);
+}
+
 /* The best linked successor: its index, or the number of members if there is none. Disk space
- * counts first, then whether it can lead soon, then the longest log. */
+ * counts first, then whether it can lead soon, then is_preferred. */
 static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
 {
     uint32_t count = p->membership.places, best = count, best_rank = 0;
-    uint64_t held = 0;
 
     *ret_space = false;
     for (uint32_t i = 0; i < count; i++) {
-        const struct leader_peer *peer = &p->leader.peers[i];
         bool space = told_of_space(p, i);
         uint32_t rank = 2u * space + can_lead_soon(p, i);
 
         if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || rank < best_rank ||
-            (rank == best_rank && peer->held < held))
+            (rank == best_rank && best != count && !is_preferred(p, i, best)))
             continue;
         best = i;
         best_rank = rank;
-        held = peer->held;
         *ret_space = space;
     }
     return best;

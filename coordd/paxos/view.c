@@ -91,7 +91,7 @@ uint32_t paxos_outstanding(const struct paxos *p)
 bool paxos_can_propose(const struct paxos *p)
 {
     return paxos_established(p) && p->membership.open && !p->acceptor.full && !p->stopped &&
-           paxos_outstanding(p) < PAXOS_WINDOW && p->leader.next_slot <= p->leader.last_slot;
+           paxos_outstanding(p) < paxos_window(p) && p->leader.next_slot <= p->leader.last_slot;
 }
 
 uint64_t paxos_next_slot(const struct paxos *p)

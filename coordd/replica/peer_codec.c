@@ -214,6 +214,7 @@ static void put_small(struct packed *p, const struct message *m)
         coord__v1__transfer__init(&p->transfer);
         p->transfer.number = m->number;
         p->transfer.chunk = m->chunk;
+        p->transfer.ahead = m->ahead;
         p->transfer.first_slot = m->first_slot;
         p->message.transfer = &p->transfer;
         p->message.body_case = COORD__V1__MESSAGE__BODY_TRANSFER;
@@ -460,6 +461,7 @@ static bool take_message(struct message *m, const Coord__V1__Message *p)
         m->kind = MESSAGE_TRANSFER;
         m->number = p->transfer->number;
         m->chunk = p->transfer->chunk;
+        m->ahead = p->transfer->ahead;
         m->first_slot = p->transfer->first_slot;
         return true;
     case COORD__V1__MESSAGE__BODY_TRANSFERRED:

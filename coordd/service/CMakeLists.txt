@@ -26,6 +26,7 @@ add_library(coord_service STATIC
     renewals.c
     requests.c
     service.c
+    slots.c
     status.c
     status_answer.c
     step_down.c

@@ -180,13 +180,14 @@ struct batch *batch_queue_take(struct batch_queue *q)
     return b;
 }
 
-void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns)
+void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns,
+                        int64_t distance_ns)
 {
     int64_t took_ns = q->now_ns - b->taken_ns;
 
     if (took_ns > lease_ns / 2 && q->bytes_max > BATCH_BYTES_FIRST)
         q->bytes_max /= 2;
-    else if (took_ns < lease_ns / 4 && b->bytes.length >= q->bytes_max / 2 &&
+    else if (2 * took_ns - distance_ns < lease_ns / 2 && b->bytes.length >= q->bytes_max / 2 &&
              q->bytes_max < BATCH_BYTES_MAX)
         q->bytes_max *= 2;
 }

@@ -93,8 +93,10 @@ bool batch_queue_is_long(const struct batch_queue *q);
 /* The oldest, now the caller's, to batch_free; NULL when there is none. */
 struct batch *batch_queue_take(struct batch_queue *q);
 const struct batch *batch_queue_first(const struct batch_queue *q);
-/* The batch is chosen: adapts the size of later ones to the time that it took. */
-void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns);
+/* The batch is chosen. Later ones are to take at most half of the lease. A batch of twice the size
+ * takes twice as long, except for the round trip `distance_ns`. */
+void batch_queue_chosen(struct batch_queue *q, const struct batch *b, int64_t lease_ns,
+                        int64_t distance_ns);
 /* A decoded copy of one command, which the caller frees. */
 Coord__V1__Command *batch_command(const struct batch *b, uint32_t index);
 /* The value to propose. */

@@ -258,7 +258,7 @@ void service_applied(struct service *sv, uint64_t slot, const struct state_outpu
         meters_begin(sv);
     }
     if ((batch = batch_of(sv)) != NULL)
-        batch_queue_chosen(&sv->queue, batch, status_lease_ns(sv));
+        batch_queue_chosen(&sv->queue, batch, status_lease_ns(sv), status_distance_ns(sv));
     deliver(sv);
 }
 

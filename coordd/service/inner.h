@@ -17,6 +17,7 @@
  *   streams.c   the queue of each client's stream
  *   incoming.c  what clients send
  *   requests.c  writes into batches, reads from the state
+ *   slots.c     when a batch takes a slot
  *   deferred.c  what has to wait before it is served
  *   renewals.c  KeepAlives and cache leases, which may have to wait for the leader's lease
  *   caches.c    what clients keep of their answers: a header of its own
@@ -205,6 +206,9 @@ struct lease {
 /* service.c */
 bool timers_have_room(const struct service *sv);
 bool timers_may_fire(struct service *sv); /* the same, and takes from the budget */
+
+/* slots.c */
+int64_t slots_wake_at(const struct service *sv);
 
 /* term.c */
 void term_clear(struct service *sv); /* goes on with TERM_ENDS */

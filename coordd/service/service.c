@@ -140,7 +140,7 @@ void service_end_step(struct service *sv)
     if (!list_empty(&sv->leader_watches))
         out->wake_at_ns = ns_min(out->wake_at_ns, leader_watches_wake_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, zookeeper_wake_at(sv));
-    out->wake_at_ns = ns_min(out->wake_at_ns, batch_queue_patient_until_ns(&sv->queue));
+    out->wake_at_ns = ns_min(out->wake_at_ns, slots_wake_at(sv));
     if (budget_end_step(&sv->budget))
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->now_ns);
     out->work = sv->budget.work - sv->budget.work_before;
@@ -170,69 +170,6 @@ bool service_queue_own(struct service *sv, const Coord__V1__Command *command)
     uint32_t ahead;
 
     return batch_queue_add(&sv->queue, command, 0, &ahead);
-}
-
-uint64_t service_reserve_slot(struct service *sv)
-{
-    batch_queue_reserve(&sv->queue);
-    return requests_last_slot(sv);
-}
-
-bool service_batch_waits(const struct service *sv)
-{
-    return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
-}
-
-static bool is_large(const struct service *sv, const struct batch *b)
-{
-    return b->bytes.length >= PIPELINE_BYTES_MIN || b->commands_count == BATCH_COMMANDS_MAX ||
-           sv->queue.count > 1; /* it grows no more */
-}
-
-/* Each slot costs all members a sync. So while some are under way, the next one is to carry
- * as many commands as they do: then a few slots bear whatever load there is. */
-static bool is_worth_a_slot(const struct service *sv, const struct batch *b)
-{
-    uint32_t under_way = 0;
-
-    if (status_outstanding(sv) == 0 || is_large(sv, b))
-        return true;
-    for (struct list *at = sv->in_flight.next; at != &sv->in_flight; at = at->next)
-        under_way += container_of(at, struct batch, place)->commands_count;
-    return b->commands_count >= sv->config->pipeline_commands && b->commands_count >= under_way;
-}
-
-/* Slots that are chosen together are applied in one step of a follower. And the leader proposes no
- * faster than it delivers. */
-static bool has_too_much_under_way(const struct service *sv)
-{
-    return sv->in_flight_work >= 2 * sv->budget.turn || service_delivers(sv) ||
-           status_applied(sv) < status_chosen(sv);
-}
-
-struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
-{
-    const struct batch *first = batch_queue_first(&sv->queue);
-    struct batch *batch;
-    struct blob *value;
-
-    if (first == NULL || !status_can_propose(sv) || !is_worth_a_slot(sv, first) ||
-        has_too_much_under_way(sv))
-        return NULL;
-    if (!is_large(sv, first) && batch_queue_gathers(&sv->queue, sv->budget.ends_round)) {
-        sv->budget.unfinished = true;
-        return NULL;
-    }
-    batch = batch_queue_take(&sv->queue);
-    value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
-    if (batch->commands_count == 0) { /* reserved: nothing is delivered */
-        batch_free(batch);
-        return value;
-    }
-    batch->slot = status_next_slot(sv);
-    list_append(&sv->in_flight, &batch->place);
-    sv->in_flight_work += batch->work;
-    return value;
 }
 
 void service_answer_due(struct service *sv, struct service_health health)

@@ -54,6 +54,11 @@ static inline int64_t status_trip_ns(const struct service *sv)
     return sv->paxos == NULL ? 0 : paxos_trip_ns(sv->paxos);
 }
 
+static inline int64_t status_distance_ns(const struct service *sv)
+{
+    return sv->paxos == NULL ? 0 : paxos_distance_ns(sv->paxos);
+}
+
 static inline int64_t status_lease_ns(const struct service *sv)
 {
     return ms_to_ns(sv->config->lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : sv->config->lease_ms);

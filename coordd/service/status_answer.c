@@ -163,6 +163,7 @@ static void describe_health(const struct service *sv, const struct replica_view 
                             Coord__V1__MemberStatus *member, uint32_t unlinked[CELL_MEMBERS_MAX])
 {
     member->fitness = view->fitness;
+    member->quorum_trip_us = (uint64_t)status_distance_ns(sv) / 1000;
     member->lease_ms = (uint32_t)(status_lease_ns(sv) / NS_PER_MS);
     if (member->leader != 0 && member->leader != member->id && view->leader_heard_ns != 0)
         member->leader_silent_ms = (uint64_t)((sv->now_ns - view->leader_heard_ns) / NS_PER_MS);

@@ -83,6 +83,11 @@ static inline bool status_can_propose(const struct service *sv)
     return paxos_can_propose(sv->paxos);
 }
 
+static inline uint32_t status_window(const struct service *sv)
+{
+    return paxos_window(sv->paxos);
+}
+
 static inline bool status_lost(const struct service *sv)
 {
     return paxos_lost(sv->paxos);

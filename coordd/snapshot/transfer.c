@@ -48,12 +48,29 @@ static void forget(struct transfer_in *in)
     *in = (struct transfer_in){.source = in->source, .number = in->number};
 }
 
+/* A Byzantine cell's requests have no field for it. */
+static uint32_t chunks_ahead(const struct snapshots *s)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < TRANSFER_FLIGHT_MAX - 1 && !s->distrusts_peers; i++) {
+        int64_t at_ns = s->transfers.in.arrived_ns[i];
+
+        count +=
+            at_ns != 0 && at_ns != s->now_ns && s->now_ns - at_ns < ms_to_ns(TRANSFER_QUEUE_MS);
+    }
+    return count;
+}
+
 static void ask(struct snapshots *s, const struct transfer_view *v)
 {
     struct transfer_in *in = &s->transfers.in;
     struct transfer_message m = {.number = in->number, .chunk = in->next_chunk};
 
     m.slot = v->needs;
+    m.ahead = chunks_ahead(s);
+    if (m.chunk + m.ahead > in->allowed_chunk)
+        in->allowed_chunk = m.chunk + m.ahead;
     in->ask_again_ns = s->now_ns + ms_to_ns(in->wait_ms);
     (void)say(s, in->source, &m);
 }
@@ -195,6 +212,8 @@ static void take_chunk(struct snapshots *s, const struct transfer_view *v,
     }
     if (in->next_chunk == 0)
         take_over(s, m);
+    else /* the first chunk is small, and says nothing about the link */
+        in->arrived_ns[in->next_chunk % (TRANSFER_FLIGHT_MAX - 1)] = s->now_ns;
     in->next_chunk++;
     in->repeats = 0;
     if (m->slot != in->slot || !load(in, blob_slice(m->records))) {
@@ -275,19 +294,28 @@ void transfer_end(struct snapshots *s)
 
 /* ---- the one that is asked ---- */
 
+static void drop_sent(struct transfer_out *t)
+{
+    for (uint32_t i = 0; i < TRANSFER_FLIGHT_MAX; i++)
+        blob_unref(t->sent[i]);
+}
+
 static void end(struct snapshots *s, struct transfer_out *t)
 {
     struct effect *e = effects_add(s->out, EFFECT_READ_CHECKPOINT);
 
     e->token = t->token; /* bytes_max 0: it is read no more */
-    blob_unref(t->last);
+    drop_sent(t);
     *t = (struct transfer_out){0};
 }
 
 static void read_on(struct snapshots *s, struct transfer_out *t)
 {
-    struct effect *e = effects_add(s->out, EFFECT_READ_CHECKPOINT);
+    struct effect *e;
 
+    if (t->reading || t->done || t->next_chunk > t->allowed_chunk)
+        return;
+    e = effects_add(s->out, EFFECT_READ_CHECKPOINT);
     e->token = t->token;
     e->bytes_max = t->next_chunk == 0 ? CHUNK_SENT_BYTES_FIRST : CHUNK_SENT_BYTES;
     t->reading = true;
@@ -325,7 +353,24 @@ static struct transfer_out *end_finished(struct snapshots *s)
 /* The chunk has left: asked for again it leaves again, once it can have arrived. */
 static void sent(const struct snapshots *s, struct transfer_out *t)
 {
-    t->again_ns = s->now_ns + ms_to_ns((int64_t)(t->last->length / SENT_BYTES_PER_MS));
+    const struct blob *last = t->sent[(t->next_chunk - 1) % TRANSFER_FLIGHT_MAX];
+
+    t->again_ns = s->now_ns + ms_to_ns((int64_t)(last->length / SENT_BYTES_PER_MS));
+}
+
+static void send_again(struct snapshots *s, struct transfer_out *t)
+{
+    if (!s->distrusts_peers || ++t->repeats <= REPEATS_MAX)
+        t->until_ns = s->now_ns + ms_to_ns(HOLD_MS);
+    if (s->now_ns < t->again_ns)
+        return;
+    for (uint32_t chunk = t->asked_chunk; chunk < t->next_chunk; chunk++) {
+        struct effect *e = effects_add(s->out, EFFECT_SEND_PEER);
+
+        e->peer = t->peer;
+        e->bytes = blob_ref(t->sent[chunk % TRANSFER_FLIGHT_MAX]);
+    }
+    sent(s, t);
 }
 
 static void refuse(struct snapshots *s, uint32_t to, const struct transfer_message *asked)
@@ -354,17 +399,9 @@ static void asked(struct snapshots *s, const struct transfer_view *v, uint32_t f
         t = end_finished(s);
     if (t == NULL)
         return; /* it asks again, or asks another */
-    if (t->peer != 0 && t->number == m->number && m->chunk + 1 == t->next_chunk && !t->reading &&
-        t->last != NULL) {
-        if (!s->distrusts_peers || ++t->repeats <= REPEATS_MAX)
-            t->until_ns = s->now_ns + ms_to_ns(HOLD_MS);
-        if (s->now_ns >= t->again_ns) {
-            struct effect *e = effects_add(s->out, EFFECT_SEND_PEER);
-
-            e->peer = from;
-            e->bytes = blob_ref(t->last);
-            sent(s, t);
-        }
+    if (t->peer != 0 && t->number == m->number && m->chunk == t->asked_chunk &&
+        m->chunk < t->next_chunk) {
+        send_again(s, t);
         return;
     }
     if (m->chunk == 0 && (t->peer == 0 || t->number != m->number || t->next_chunk > 0)) {
@@ -375,9 +412,15 @@ static void asked(struct snapshots *s, const struct transfer_view *v, uint32_t f
         t->begun_ns = s->now_ns;
         t->token = ++s->transfers.last_token;
     }
-    if (t->peer == 0 || t->number != m->number || m->chunk != t->next_chunk || t->reading ||
-        t->done)
+    if (t->peer == 0 || t->number != m->number || m->chunk < t->asked_chunk ||
+        m->chunk > t->next_chunk || (m->chunk == t->next_chunk && (t->reading || t->done)))
         return;
+    for (; t->asked_chunk < m->chunk; t->asked_chunk++) {
+        blob_unref(t->sent[t->asked_chunk % TRANSFER_FLIGHT_MAX]);
+        t->sent[t->asked_chunk % TRANSFER_FLIGHT_MAX] = NULL;
+    }
+    t->allowed_chunk =
+        m->chunk + (m->ahead < TRANSFER_FLIGHT_MAX ? m->ahead : TRANSFER_FLIGHT_MAX - 1);
     t->until_ns = s->now_ns + ms_to_ns(HOLD_MS);
     read_on(s, t);
 }
@@ -400,13 +443,15 @@ void transfer_read(struct snapshots *s, const struct replica_event *e)
         t->done = e->last;
         t->next_chunk++;
         t->repeats = 0;
-        blob_unref(t->last);
-        t->last = blob_ref(say(s, t->peer, &m));
+        blob_unref(t->sent[m.chunk % TRANSFER_FLIGHT_MAX]);
+        t->sent[m.chunk % TRANSFER_FLIGHT_MAX] = blob_ref(say(s, t->peer, &m));
         sent(s, t);
         blob_unref(m.records);
         blob_unref(m.about);
         if (e->slot == 0)
             end(s, t);
+        else
+            read_on(s, t);
         return;
     }
 }
@@ -452,7 +497,7 @@ bool transfer_awaits(const struct snapshots *s, uint32_t from, const struct tran
     const struct transfer_in *in = &s->transfers.in;
 
     return in->phase == TRANSFER_ASKING && from == in->source && m->number == in->number &&
-           m->chunk == in->next_chunk && !in->owed;
+           m->chunk == in->next_chunk && m->chunk <= in->allowed_chunk;
 }
 
 void transfer_receive(struct snapshots *s, const struct transfer_view *v, uint32_t from,
@@ -515,5 +560,5 @@ void transfer_release(struct snapshots *s)
 {
     forget(&s->transfers.in);
     for (uint32_t i = 0; i < CHECKPOINT_READERS_MAX; i++)
-        blob_unref(s->transfers.out[i].last);
+        drop_sent(&s->transfers.out[i]);
 }

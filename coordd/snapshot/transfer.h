@@ -6,6 +6,9 @@
  * sender's state had, and the checkpoint is durable, the new state takes the place
  * of the old one. Whatever interrupts it leaves the old one as it was.
  *
+ * A request also allows some chunks after the one that it names: as many as arrived in the last
+ * TRANSFER_QUEUE_MS. So a long link stays full, and a narrow one carries one chunk at a time.
+ *
  * The sender reads its last durable checkpoint, so it sends one state however
  * long that takes, and keeps its log from there on for as long as it is asked. */
 #ifndef COORD_SNAPSHOT_TRANSFER_H
@@ -15,6 +18,11 @@
 #include "coordd/contract/config.h"
 #include "coordd/contract/effects.h"
 
+enum {
+    TRANSFER_QUEUE_MS = 250,
+    TRANSFER_FLIGHT_MAX = 16, /* chunks */
+};
+
 struct snapshots;
 struct state;
 
@@ -23,8 +31,9 @@ struct transfer_message {
     bool answer;
     uint64_t number; /* of the attempt */
     uint32_t chunk;
-    uint64_t slot; /* request: the lowest of use; answer: of the checkpoint, 0 for a refusal */
-    bool done;     /* answer: the last chunk */
+    uint32_t ahead; /* request: so many further chunks may follow at once */
+    uint64_t slot;  /* request: the lowest of use; answer: of the checkpoint, 0 for a refusal */
+    bool done;      /* answer: the last chunk */
     struct blob *records, *about; /* answer: borrowed for the call */
 };
 
@@ -55,10 +64,12 @@ struct transfer_in {
     uint32_t source; /* member id */
     uint64_t number; /* of this attempt */
     uint32_t next_chunk;
-    uint32_t repeats;  /* of the question for this chunk */
-    uint32_t refusals; /* by this source */
-    int64_t wait_ms;   /* for an answer: it rises while none comes, over a narrow link */
-    bool owed;         /* the next question waits until the storage has room */
+    uint32_t allowed_chunk;                      /* the last that was asked for */
+    int64_t arrived_ns[TRANSFER_FLIGHT_MAX - 1]; /* of the last chunks, in any order */
+    uint32_t repeats;                            /* of the question for this chunk */
+    uint32_t refusals;                           /* by this source */
+    int64_t wait_ms; /* for an answer: it rises while none comes, over a narrow link */
+    bool owed;       /* the next question waits until the storage has room */
     uint64_t slot;
     struct state *state;  /* owned: being loaded */
     struct buffer about;  /* of the sender's checkpoint */
@@ -70,13 +81,15 @@ struct transfer_out {
     uint32_t peer; /* member id; 0: free */
     uint64_t number, token;
     uint32_t next_chunk;
-    uint32_t repeats; /* of the request for the last chunk */
+    uint32_t asked_chunk, allowed_chunk; /* the range of the latest request */
+    uint32_t repeats;                    /* of that request */
     bool reading;
-    bool done;         /* the last chunk was sent */
-    uint64_t slot;     /* of the checkpoint; 0: not known yet */
-    struct blob *last; /* the message sent last, to be sent again */
-    int64_t again_ns;  /* ... but not before: it may be on its way */
-    int64_t until_ns;  /* not asked for that long: given up */
+    bool done;     /* the last chunk was sent */
+    uint64_t slot; /* of the checkpoint; 0: not known yet */
+    /* Owned: the messages from asked_chunk on, by chunk modulo the size, to be sent again ... */
+    struct blob *sent[TRANSFER_FLIGHT_MAX];
+    int64_t again_ns; /* ... but not before: they may be on their way */
+    int64_t until_ns; /* not asked for that long: given up */
     int64_t begun_ns;
 };
 

@@ -162,6 +162,33 @@ static void test_findings__a_memory_cell_gets_remedies_that_it_accepts(void)
     expect("member:3 lag:2 disk-latency:2 certificate:2");
 }
 
+static void set_trips_us(uint64_t leader, uint64_t second, uint64_t third)
+{
+    now.infos[0].quorum_trip_us = leader;
+    now.infos[1].quorum_trip_us = second;
+    now.infos[2].quorum_trip_us = third;
+    now.infos[1].ready = now.infos[2].ready = true;
+}
+
+static void test_findings__a_distant_leader_is_a_remark_with_a_command(void)
+{
+    struct findings f = {0};
+    set_trips_us(70000, 9000, 4000);
+    findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+    CU_ASSERT_EQUAL_FATAL(f.count, 1);
+    CU_ASSERT_TRUE(f.list[0].remark);
+    CU_ASSERT_STRING_EQUAL(f.list[0].remedy, "coordctl step-down --to 3");
+    findings_release(&f);
+    expect("leader-distance:1");
+    set_trips_us(70000, 40000, 0); /* a small gain, and an older release */
+    expect("");
+    set_trips_us(3000, 100, 100);
+    expect("");
+    set_trips_us(70000, 4000, 4000);
+    now.infos[0].priority = 1;
+    expect("");
+}
+
 static void test_findings__critical_ones_come_first(void)
 {
     now.status.state_bytes = 95;
@@ -238,6 +265,7 @@ int main(int argc, char **argv)
         TEST(test_findings__a_leader_that_the_others_follow_is_not_called_dead),
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
         TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
+        TEST(test_findings__a_distant_leader_is_a_remark_with_a_command),
         TEST(test_findings__critical_ones_come_first),
         TEST(test_findings__a_backup_is_overdue_after_two_intervals),
         TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),

@@ -49,15 +49,14 @@ static void sync_disk(struct cell *c, int i)
     cell_step(c, i, &e);
 }
 
-static void post(struct cell *c, int from, const struct effect *e)
+static void post(struct cell *c, int from, int to, struct blob *bytes)
 {
     struct cell_letter *l = &c->letters[c->letters_count];
+    int ms = c->delay_ms + (to < CELL_MEMBERS ? c->one_way_ms[from][to] : 0);
 
     CHECK(c->letters_count < CELL_LETTERS_MAX);
-    *l = (struct cell_letter){.from = from,
-                              .to = (int)e->peer - 1,
-                              .due_ns = c->now_ns + c->delay_ms * NS_PER_MS,
-                              .bytes = blob_ref(e->bytes)};
+    *l = (struct cell_letter){
+        .from = from, .to = to, .due_ns = c->now_ns + ms * NS_PER_MS, .bytes = bytes};
     c->letters_count++;
 }
 
@@ -120,7 +119,7 @@ static void carry_out(struct cell *c, int i, struct effect *e)
     struct cell_server *m = &c->members[i];
 
     if (e->kind == EFFECT_SEND_PEER) {
-        post(c, i, e);
+        post(c, i, (int)e->peer - 1, blob_ref(e->bytes));
     } else if (e->kind == EFFECT_SEND_STREAM) {
         buffer_put(&c->streams[e->stream].out, e->bytes->data, e->bytes->length);
     } else if (e->kind == EFFECT_CLOSE_STREAM) {
@@ -201,7 +200,7 @@ struct replica_config cell_config(const struct cell *c, int i)
 
     config.self = (uint32_t)i + 1;
     config.incarnation = (uint64_t)i + 90;
-    config.seed = (uint64_t)i + 5;
+    config.seed = (uint64_t)i + 5 + c->seed;
     return config;
 }
 
@@ -248,7 +247,10 @@ void cell_crash(struct cell *c, int i)
         if (c->streams[s].member == i)
             c->streams[s].closed = true;
     for (int k = 0; k < CELL_MEMBERS; k++)
-        if (k != i)
+        if (c->one_way_ms[i][k] > 0)
+            post(c, i, k, NULL);
+    for (int k = 0; k < CELL_MEMBERS; k++)
+        if (k != i && c->one_way_ms[i][k] == 0)
             link(c, k, i, REPLICA_LINK_DOWN);
 }
 
@@ -300,6 +302,10 @@ static void deliver(struct cell *c, struct cell_letter *l)
     struct replica_event e = {.kind = REPLICA_EVENT_PEER_MESSAGE, .peer = (uint32_t)l->from + 1};
     bool cut = c->members[l->from].cut || c->members[l->to].cut;
 
+    if (l->bytes == NULL) {
+        link(c, l->to, l->from, REPLICA_LINK_DOWN);
+        return;
+    }
     e.bytes = blob_slice(l->bytes);
     if (!cut && (c->intercept == NULL || !c->intercept(c, l)))
         cell_step(c, l->to, &e);

@@ -23,7 +23,7 @@ enum {
 struct cell_letter {
     int from, to;
     int64_t due_ns;
-    struct blob *bytes;
+    struct blob *bytes; /* NULL: the end of the link */
 };
 
 struct cell_server {
@@ -60,7 +60,9 @@ struct cell {
     struct cell_server members[CELL_MEMBERS];
     struct cell_letter letters[CELL_LETTERS_MAX];
     int letters_count;
-    int delay_ms; /* of each letter; it takes 1 ms at least */
+    int delay_ms;                               /* of each letter; it takes 1 ms at least */
+    int one_way_ms[CELL_MEMBERS][CELL_MEMBERS]; /* on top of that; a link's end takes it too */
+    uint64_t seed;                              /* added to each member's */
     bool (*intercept)(struct cell *c, const struct cell_letter *l); /* true: it is lost */
     /* Told of each step of each member, before its effects are carried out; NULL: nobody. */
     void (*listen)(void *listener, int i, const struct replica_event *e, const struct effects *out);

@@ -106,7 +106,7 @@ static size_t burst(struct batch_queue *q, int64_t each_ns)
     while ((b = batch_queue_take(q)) != NULL) {
         largest = b->bytes.length > largest ? b->bytes.length : largest;
         q->now_ns += each_ns;
-        batch_queue_chosen(q, b, LEASE_NS);
+        batch_queue_chosen(q, b, LEASE_NS, 0);
         batch_free(b);
     }
     return largest;

@@ -26,6 +26,7 @@ static struct cell *leaderless(void)
 
     cell_start_all(c);
     leader = cell_leader(c);
+    cell_run(c, 10); /* all hold what it has proposed so far */
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = i != leader;
     (void)cell_put(c, leader, "/a", "taken by nobody else");

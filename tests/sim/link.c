@@ -159,7 +159,7 @@ void link_break(struct sim *s, uint32_t one, uint32_t other)
         if (!l->mourning[end])
             continue;
         int64_t delay = both_ways(s, low, high)
-                            ? net_delay_ns(&s->net)
+                            ? net_delay_between_ns(&s->net, low, high)
                             : sim_around_ms(&s->net.random, s->swarm.silence_ms);
         sim_after(s, delay, on_tell_down, s, server, peer, s->servers[server].life, NULL);
     }

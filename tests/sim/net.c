@@ -5,7 +5,7 @@
 
 #include "libcoord/base/check.h"
 
-enum { NS_PER_US = 1000, PPM = 1000000 };
+enum { NS_PER_US = 1000, PPM = 1000000, NEARER_WITHIN_A_SITE = 32 };
 
 void net_init(struct net *n, const struct swarm *swarm, struct journal *journal, uint64_t seed)
 {
@@ -48,6 +48,13 @@ int64_t net_delay_ns(struct net *n)
     return (int64_t)us * NS_PER_US;
 }
 
+int64_t net_delay_between_ns(struct net *n, uint32_t from, uint32_t to)
+{
+    uint32_t sites = n->swarm->sites;
+    bool same_site = sites != 0 && from % sites == to % sites;
+    return net_delay_ns(n) / (same_site ? NEARER_WITHIN_A_SITE : 1);
+}
+
 struct net_fate net_fate(struct net *n, uint32_t from, uint32_t to)
 {
     const struct swarm *s = n->swarm;
@@ -66,7 +73,7 @@ struct net_fate net_fate(struct net *n, uint32_t from, uint32_t to)
         fate.copies = 2;
     }
     for (uint32_t i = 0; i < fate.copies; i++) {
-        fate.copy[i].delay_ns = net_delay_ns(n);
+        fate.copy[i].delay_ns = net_delay_between_ns(n, from, to);
         /* The second copy is the stray one. */
         fate.copy[i].overtakes = i == 1 || (!n->calm && s->reorder_ppm > 0 &&
                                             prng_chance(&n->random, s->reorder_ppm, PPM));

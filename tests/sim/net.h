@@ -40,6 +40,8 @@ void net_calm(struct net *n); /* mends all */
 bool net_reaches(const struct net *n, uint32_t from, uint32_t to);
 /* Of one message, one way. */
 int64_t net_delay_ns(struct net *n);
+/* The same between two replicas, which may share a site. */
+int64_t net_delay_between_ns(struct net *n, uint32_t from, uint32_t to);
 
 /* What becomes of one message between replicas. */
 struct net_fate {

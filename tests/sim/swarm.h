@@ -44,6 +44,7 @@ struct swarm {
     /* network */
     uint32_t width_bytes_ms;        /* of links between replicas; 0: all goes at once */
     uint32_t client_width_bytes_ms; /* of clients' streams; likewise */
+    uint32_t sites; /* 0: none. Servers of one site are much nearer to each other than delay_us */
     uint32_t delay_us, delay_spread_us, tail_ppm, tail_us;
     uint32_t loss_ppm, duplicate_ppm, reorder_ppm, reorder_us, merge_ppm;
     uint32_t silence_ms, reconnect_ms, client_silence_ms;

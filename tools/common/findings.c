@@ -568,6 +568,27 @@ void findings_of_quorum(struct findings *f, const coord_status *s, const coord_s
     check_links(f, s, earlier);
 }
 
+/* A lower priority is the operator's choice, and would move the leadership back. */
+static void check_distance(struct findings *f, const coord_status *s)
+{
+    const coord_member_info *leader = roster_find(s->list, s->leader), *best = leader;
+    for (size_t i = 0; leader != NULL && i < s->list->count; i++) {
+        const coord_member_info *m = s->list->members[i];
+        if (m->role == COORD_ROLE_VOTER && m->ready && m->priority >= leader->priority &&
+            m->quorum_trip_us != 0 && m->quorum_trip_us < best->quorum_trip_us)
+            best = m;
+    }
+    if (leader == NULL || 2 * best->quorum_trip_us > leader->quorum_trip_us ||
+        best->quorum_trip_us + FINDINGS_NEARER_US > leader->quorum_trip_us)
+        return;
+    struct finding *found = findings_add(
+        f, WARNING, "leader-distance", leader->id,
+        "the leader needs %.1f ms to reach a majority; member %u would need %.1f ms",
+        (double)leader->quorum_trip_us / 1000, best->id, (double)best->quorum_trip_us / 1000);
+    found->remark = true;
+    findings_remedy(found, "coordctl step-down --to %u", best->id);
+}
+
 void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
                         int64_t now_unix_ms)
 {
@@ -595,6 +616,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status, i);
     check_zones(f, list);
+    check_distance(f, status);
 }
 
 /* ---- several cells ---- */

@@ -13,6 +13,7 @@ enum {
     FINDINGS_FILES_PERCENT = 70,  /* a low limit refuses clients from 75 % */
     FINDINGS_QUOTA_PERCENT = 90,  /* also of the state's limit */
     FINDINGS_TRIPS_PER_LEASE = 3, /* a link that allows fewer is slow */
+    FINDINGS_NEARER_US = 5000,    /* a better leader saves half of the round trip, and this much */
     FINDINGS_TEXT_BYTES = 1536,   /* a longer text is cut */
 };
 

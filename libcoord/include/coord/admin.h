@@ -74,6 +74,8 @@ typedef struct coord_member_info {
     uint64_t round_trip_us;    /* of the leader's recent messages to it, or 0 */
     /* Since 0.5. */
     int64_t clock_skew_ppm; /* how much faster its raw clock runs than its corrected one */
+    /* Since 0.6. */
+    uint64_t quorum_trip_us; /* the network's round trip to its nearest majority, or 0 */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

@@ -82,7 +82,7 @@ static status own_word(const status *said, uint32_t id, struct consensus *k,
     m.n_list = JURY_MEMBERS;
     m.n_members = m.n_awaited = 0;
     m.n_tls_warnings = m.n_tls_warnings < OWN_WARNINGS_MAX ? m.n_tls_warnings : OWN_WARNINGS_MAX;
-    m.list_version = m.auto_after_ms = m.leader_silent_ms = 0;
+    m.list_version = m.auto_after_ms = m.leader_silent_ms = m.quorum_trip_us = 0;
     m.configuration = 0;
     m.byzantine = NULL;
     m.memory = m.crowded = false;

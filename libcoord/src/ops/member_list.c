@@ -87,6 +87,7 @@ static void note_own_report(coord_member_list *list, const Coord__V1__MemberStat
         m->unlinked[i] = from->unlinked[i];
     m->lease_ms = from->lease_ms;
     m->leader_silent_ms = from->leader_silent_ms;
+    m->quorum_trip_us = from->quorum_trip_us;
     m->revoked_count = from->revoked_count;
     (void)snprintf(m->revocations_hash, sizeof m->revocations_hash, "%s", from->revocations_hash);
     free(m->backup_error);
@@ -147,6 +148,7 @@ static void keep_own_report(coord_member_info *m, const coord_member_info *old)
     m->unfit = old->unfit;
     m->lease_ms = old->lease_ms;
     m->leader_silent_ms = old->leader_silent_ms;
+    m->quorum_trip_us = old->quorum_trip_us;
     memcpy(m->unlinked, old->unlinked, sizeof m->unlinked);
     m->revoked_count = old->revoked_count;
     m->vitals = old->vitals;

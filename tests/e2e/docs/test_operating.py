@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Causes each symptom of docs/operating.md and runs its commands; likewise members.md and init.md."""
+"""Causes each symptom of docs/operating.md and runs its commands; likewise placement.md, members.md and init.md."""
 
 from support import cell, hosts, manual
 
@@ -47,12 +47,13 @@ class Operating(manual.Page):
         self.follow("Writes fail with NO_SPACE")
 
 
-class Members(hosts.Hosts):
-    PAGE = "operate/members.md"
+class Placement(manual.Page):
+    PAGE = "operate/placement.md"
 
     def test_zones(self):
-        self.set_up()
-        self.follow("Zones and the preferred leader")
+        own = self.scene(cell.Cell(5))
+        self.follow("Zones and regions")
+        self.assertEqual([m["zone"] for m in own.listed().values()], ["east", "east", "west", "west", "north"])
 
 
 class Upgrade(manual.Page):

@@ -295,7 +295,8 @@ static const struct command rows[] = {
                 "and the other cells of the same servers. It changes nothing, and prints\n"
                 "nothing into a pipe if it finds nothing. Exits with 1 if it finds a fault,\n"
                 "with 70 if nobody leads, and with 69 if no server answers. An old wait for\n"
-                "a lock and a cell without access lists are remarks: they leave the code at 0.\n",
+                "a lock, a distant leader and a cell without access lists are remarks: they\n"
+                "leave the code at 0.\n",
      .example = "doctor",
      .form = {.operands = "", .options = {&option_strict}},
      .run = doctor},

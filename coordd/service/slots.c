@@ -1,0 +1,97 @@
+/* slots.c - decides when the first batch of the queue takes a slot (docs/internals/tuning.md). */
+#include "coordd/service/inner.h"
+#include "coordd/service/status_paxos.h"
+
+enum {
+    /* With so many commands under way, a batch waits for a whole round trip. */
+    SLOTS_FULL_LOAD = 2048,
+};
+
+uint64_t service_reserve_slot(struct service *sv)
+{
+    batch_queue_reserve(&sv->queue);
+    return requests_last_slot(sv);
+}
+
+bool service_batch_waits(const struct service *sv)
+{
+    return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
+}
+
+static bool is_large(const struct service *sv, const struct batch *b)
+{
+    return b->bytes.length >= PIPELINE_BYTES_MIN || b->commands_count == BATCH_COMMANDS_MAX ||
+           sv->queue.count > 1; /* it grows no more */
+}
+
+/* From when `b` is worth a slot; NEVER_NS: not before the queue or the slots under way change.
+ *
+ * Each slot costs all members a sync. So while some are under way, the next one is to carry as many
+ * commands as they do: then a few slots bear whatever load there is. A distant quorum would leave
+ * the disks idle that way. There a batch waits only for a part of the round trip, which grows with
+ * the load. These further slots carry no further bytes, which would delay the heartbeats on a
+ * narrow link. */
+static int64_t due_ns(const struct service *sv, const struct batch *b)
+{
+    uint32_t outstanding = status_outstanding(sv), commands = 0;
+    size_t bytes = b->bytes.length;
+    int64_t last_ns = 0;
+
+    if (outstanding == 0)
+        return 0;
+    for (struct list *at = sv->in_flight.next; at != &sv->in_flight; at = at->next) {
+        const struct batch *ahead = container_of(at, struct batch, place);
+
+        commands += ahead->commands_count;
+        bytes += ahead->bytes.length;
+        last_ns = ahead->taken_ns;
+    }
+    if (outstanding < PAXOS_WINDOW &&
+        (is_large(sv, b) ||
+         (b->commands_count >= sv->config->pipeline_commands && b->commands_count >= commands)))
+        return 0;
+    if (status_window(sv) == PAXOS_WINDOW || bytes > PAXOS_WINDOW * sv->queue.bytes_max)
+        return NEVER_NS;
+    return last_ns + ns_max(PAXOS_SLOT_GAP_NS, status_distance_ns(sv) * commands / SLOTS_FULL_LOAD);
+}
+
+int64_t slots_wake_at(const struct service *sv)
+{
+    const struct batch *first = sv->paxos == NULL ? NULL : batch_queue_first(&sv->queue);
+    int64_t at_ns = first == NULL ? NEVER_NS : due_ns(sv, first);
+
+    return ns_min(at_ns > sv->now_ns ? at_ns : NEVER_NS, batch_queue_patient_until_ns(&sv->queue));
+}
+
+/* Slots that are chosen together are applied in one step of a follower. And the leader proposes no
+ * faster than it delivers. */
+static bool has_too_much_under_way(const struct service *sv)
+{
+    return sv->in_flight_work >= 2 * sv->budget.turn || service_delivers(sv) ||
+           status_applied(sv) < status_chosen(sv);
+}
+
+struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
+{
+    const struct batch *first = batch_queue_first(&sv->queue);
+    struct batch *batch;
+    struct blob *value;
+
+    if (first == NULL || !status_can_propose(sv) || sv->now_ns < due_ns(sv, first) ||
+        has_too_much_under_way(sv))
+        return NULL;
+    if (!is_large(sv, first) && batch_queue_gathers(&sv->queue, sv->budget.ends_round)) {
+        sv->budget.unfinished = true;
+        return NULL;
+    }
+    batch = batch_queue_take(&sv->queue);
+    value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
+    if (batch->commands_count == 0) { /* reserved: nothing is delivered */
+        batch_free(batch);
+        return value;
+    }
+    batch->slot = status_next_slot(sv);
+    list_append(&sv->in_flight, &batch->place);
+    sv->in_flight_work += batch->work;
+    return value;
+}
