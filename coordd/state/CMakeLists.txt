@@ -43,7 +43,6 @@ add_library(coord_state STATIC
     semaphore.c
     sequencer.c
     session.c
-    stat.c
     state.c
     step.c
     text.c

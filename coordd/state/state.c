@@ -11,7 +11,6 @@
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
-#include "coordd/state/stat.h"
 #include "libcoord/base/check.h"
 
 _Static_assert((int)ERR_NO_SPACE == (int)COORD__V1__STATUS__NO_SPACE, "one table of outcomes");
@@ -185,8 +184,13 @@ bool state_stat(const struct state *s, struct slice path, struct buffer *stat)
     const struct node *node = node_find(s, path);
     if (node == NULL)
         return false;
-    uint8_t packed[STAT_BYTES_MAX];
-    buffer_put(stat, packed, stat_pack(node, path, packed));
+    char text[STATE_PATH_BYTES_HARD + 1];
+    Coord__V1__Stat message;
+    memcpy(text, path.data, path.length);
+    text[path.length] = '\0';
+    node_stat(node, text, &message);
+    coord__v1__stat__pack(&message,
+                          buffer_extend(stat, coord__v1__stat__get_packed_size(&message)));
     return true;
 }
 

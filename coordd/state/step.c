@@ -7,7 +7,6 @@
 #include "coordd/state/node.h"
 #include "coordd/state/sequencer.h"
 #include "coordd/state/session.h"
-#include "coordd/state/stat.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/narrow.h"
 #include "libcoord/base/varint.h"
@@ -76,6 +75,9 @@ static struct slice arena_copy(struct state *s, const void *bytes, size_t length
     return slice_of(copy, length);
 }
 
+/* A tag takes at most 2 bytes, and a number or a length at most 10. */
+enum { STAT_FIELDS_MAX = 32, STAT_BYTES_MAX = STATE_PATH_BYTES_HARD + STAT_FIELDS_MAX * (2 + 10) };
+
 struct slice step_event(struct step *step, enum state_event_kind kind, struct slice path,
                         const struct node *node)
 {
@@ -89,8 +91,10 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
     if (out->events_count > 0 && out->events[out->events_count - 1].revision == s->revision)
         event.index = out->events[out->events_count - 1].index + 1;
     if (node != NULL) {
-        uint8_t stat[STAT_BYTES_MAX];
-        event.stat = arena_copy(s, stat, stat_pack(node, path, stat));
+        Coord__V1__Stat stat;
+        uint8_t packed[STAT_BYTES_MAX];
+        node_stat(node, copy, &stat);
+        event.stat = arena_copy(s, packed, coord__v1__stat__pack(&stat, packed));
         if (node->znode != NULL)
             event.zookeeper = znode_acls(node);
     } else if (kind == STATE_EVENT_DELETED) {
