@@ -10,6 +10,8 @@ import signal
 import tempfile
 import unittest
 
+import yaml
+
 from support import cell, release
 from support.containers import must
 import node
@@ -209,13 +211,6 @@ class Plays(unittest.TestCase):
         self.follow("Upgrade")
         self.assertEqual((self.settle(3), self.sh(objects), self.founding()), (*before, "never"))
 
-    def test_a_dependency_has_names_of_its_own_unless_it_is_installed_already(self):
-        self.sh(f"helm create shop; rm -r shop/templates; mkdir -p shop/charts; cp -r {OLD_CHART} shop/charts/coord; "
-                f"helm install coord shop; cp -rT {CHART} shop/charts/coord; helm upgrade coord shop")
-        self.assertEqual(self.sh("kubectl get statefulsets -o name"), "statefulset.apps/coord\n")
-        self.assertEqual(set(re.findall(r'(?m)^  name: "?([\w-]+)', self.sh("helm template shop shop"))),
-                         {"shop-coord", "shop-coord-members"})
-
     def test_all_volumes_are_lost_under_each_founding(self):
         def returns(old, token):
             self.settle(3)
@@ -243,6 +238,79 @@ class Plays(unittest.TestCase):
         self.until(lambda: list(self.node.pods["coord-0"].volumes["backups"].glob("[!.]*.*")), "there is a backup")
         returns(self.lose_all(), token)
         self.assertEqual(self.sh("coordctl get /saved").strip(), "yes")
+
+
+class Upgrades(unittest.TestCase):
+    """What an upgrade makes of the objects. No pod runs."""
+
+    @classmethod
+    def setUpClass(cls):
+        must(["ip", "link", "set", "lo", "up"])
+        cls.top = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-upgrades-")))
+        cls.cluster = cls.enterClassContext(Cluster(cls.top))
+        cls.enterClassContext(contextlib.chdir(cls.top))
+        for name, commit in ("4", release.V0_4.commit), ("5", release.V0_5.commit):
+            cls.sh(f"mkdir {name}; git -C {cell.ROOT} archive {commit}:tools/container/chart | tar -x -C {name}")
+        cls.sh(f"cp -r {CHART} new; for v in 4 5 new; do helm create shop; rm -r shop/templates; mkdir -p shop/charts;"
+               "cp -r $v shop/charts/coord; mv shop with-$v; done")
+
+    @staticmethod
+    def sh(line):
+        return must(["sh", "-ec", line], WAIT_S)
+
+    def install(self, words):
+        self.sh(f"helm uninstall --ignore-not-found shop; helm install shop {words}")
+
+    def names(self):
+        return self.sh("kubectl get statefulsets -o jsonpath={.items[*].metadata.name}").split()
+
+    def rendered(self, words):
+        return next(part for part in yaml.safe_load_all(self.sh(f"helm template shop {words}")) if part["kind"] == "StatefulSet")
+
+    def test_an_upgrade_keeps_the_installed_name(self):
+        for old, new, values, name in (("4", "new", "fullnameOverride=x", "shop"), ("5", "new", "fullnameOverride=x", "x"),
+                                       ("with-4", "with-new", "a=b", "shop"), ("with-5", "with-new", "a=b", "shop-coord"),
+                                       ("with-4", "with-new", "coord.fullnameOverride=x", "shop"),
+                                       ("with-new", "with-new", "a=b", "shop-coord")):
+            with self.subTest(old=old, values=values):
+                self.install(f"{old} --set {values}")
+                self.sh(f"helm upgrade shop {new} --set {values}; helm upgrade shop {new} --reuse-values")
+                self.assertEqual(self.names(), [name])
+
+    def test_another_name_is_refused(self):
+        self.install("new --set fullnameOverride=x")
+        self.sh("kubectl delete statefulset x")  # as for a change of its volumes' size
+        for words in "new", "new --set fullnameOverride=y", "new --set objectName=y", "with-new":
+            self.assertRaisesRegex(AssertionError, "Set objectName=x ", self.sh, f"helm upgrade shop {words} --reset-values")
+        self.sh("helm upgrade shop new --set fullnameOverride=y,objectName=x")
+        self.assertEqual(self.names(), ["x"])
+
+    def test_a_rendered_chart_asks_for_the_name_if_releases_differ_in_it(self):
+        for words, prefix, name in ("new --set fullnameOverride=x", "", "x"), ("with-new", "coord.", "shop-coord"):
+            self.assertRaisesRegex(AssertionError, f"objectName=shop .* objectName={name}", self.rendered, words)
+            for chosen in "shop", name:
+                self.assertEqual(self.rendered(f"{words} --set {prefix}objectName={chosen}")["metadata"]["name"], chosen)
+        for words in "new", "with-new --set coord.fullnameOverride=shop":
+            self.assertEqual(self.rendered(words)["metadata"]["name"], "shop")
+
+    def test_only_an_installation_that_helm_sees_needs_three_nodes(self):
+        def needed(statefulset):
+            return statefulset["spec"]["template"]["spec"]["topologySpreadConstraints"][0]["minDomains"]
+        self.install("new")
+        self.assertEqual(needed(json.loads(self.sh("kubectl get statefulset shop -o json"))), 3)
+        self.assertEqual([needed(self.rendered(words)) for words in ("new", "new --set minNodes=3")], [1, 3])
+
+    def test_every_empty_value_that_an_earlier_chart_took_is_taken(self):
+        def keys(values, prefix=""):
+            for key, value in values.items():
+                yield prefix + key
+                yield from keys(value, f"{prefix}{key}.") if isinstance(value, dict) else ()
+
+        def takes(chart, setting):
+            return cell.run(["helm", "template", chart, "--set-json", setting]).returncode == 0
+        settings = [f"{key}={empty}" for key in keys(yaml.safe_load(pathlib.Path("new/values.yaml").read_text()))
+                    for empty in ("null", '""', "false", "0", "[]", "{}")]
+        self.assertEqual([each for each in settings if not takes("new", each) and (takes("4", each) or takes("5", each))], [])
 
 
 if __name__ == "__main__":

@@ -25,7 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/instance: coord
     app.kubernetes.io/name: coord
-  annotations: {coord/new: "yes"}
+  annotations:
+    coord/chart: "coord/templates"
+    coord/new: "yes"
 data:
   coordd.conf: |
     members = 1=coord-0.coord-members.coord.svc.cluster.local:7400,2=coord-1.coord-members.coord.svc.cluster.local:7400,3=coord-2.coord-members.coord.svc.cluster.local:7400,4=coord-3.coord-members.coord.svc.cluster.local:7400,5=coord-4.coord-members.coord.svc.cluster.local:7400
@@ -82,7 +84,7 @@ metadata:
     app.kubernetes.io/instance: coord
     app.kubernetes.io/name: coord
   annotations:
-    checksum/pod: "2134dfa461b47506b7b73a4b3608eef7d535cc0e90cf3904a4d1449cf5a5db9d"
+    checksum/pod: "96dffda3d28d280fa375a67b5eb29d3bf857cd52f9948d0abd31aa4e1a61ee75"
 spec:
   replicas: 5
   serviceName: coord-members
@@ -113,7 +115,7 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
-          minDomains: 3
+          minDomains: 1
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:

@@ -28,7 +28,8 @@ backup:
 resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 512Mi}
-spread: DoNotSchedule  # needs three nodes; ScheduleAnyway spreads the pods only if it can
+spread: DoNotSchedule  # ScheduleAnyway spreads the pods only if it can
+minNodes: 0  # that DoNotSchedule needs; 0: three, but one if the cell may run on fewer already
 affinity: {}
 nodeSelector: {}
 tolerations: []
@@ -38,7 +39,9 @@ podLabels: {}
 commonLabels: {}  # on all objects
 # Replaces the user and group 65532. On OpenShift, which assigns them, give {runAsNonRoot: true}.
 podSecurityContext: {}
-# The name of the objects. The default is RELEASE, or RELEASE-coord as a dependency. A new name gets new volumes.
+# The name of the objects and their volumes. The default is the name that is installed, and for a new cell
+# fullnameOverride, RELEASE, or RELEASE-coord as a dependency. Never change it: another name gets empty volumes.
+objectName: ""
 fullnameOverride: ""
 upgradeUnready: false  # let an upgrade restart pods while another is not ready
 clusterDomain: cluster.local

@@ -1,22 +1,44 @@
 {{/* After `helm upgrade --reuse-values`, values that the old chart lacked are missing. So each has its default here too. */}}
 
-{{/* A dependency adds its own name, unless an earlier chart has installed it without. */}}
+{{/* The name of the objects, and so of the volumes. It is looked up once for each file. */}}
 {{- define "coord.name" -}}
-{{- if .Values.fullnameOverride -}}
-{{ .Values.fullnameOverride }}
-{{- else if not (contains "/charts/" .Template.BasePath) -}}
-{{ .Release.Name }}
-{{- else if eq (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "serviceName" "") (print .Release.Name "-members") -}}
-{{ .Release.Name }}
-{{- else -}}
-{{ .Release.Name }}-{{ .Chart.Name | lower }}
+{{- if not (hasKey . "coordName") }}
+{{- $_ := set . "coordName" (include "coord.findName" .) }}
+{{- end }}
+{{- .coordName }}
+{{- end }}
+
+{{/* A new name would be an empty cell. Chart 0.4.0 always took the release's name. */}}
+{{- define "coord.findName" -}}
+{{- $release := .Release.Name }}
+{{- $default := ternary (print $release "-" (lower .Chart.Name)) $release (contains "/charts/" .Template.BasePath) }}
+{{- $wanted := toString (.Values.objectName | default .Values.fullnameOverride | default $default) }}
+{{- $listing := lookup "v1" "ConfigMap" .Release.Namespace "" }}
+{{- $installed := list }}
+{{- range $listing.items }}
+{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" .metadata.name . }}
+{{- $isCell := and (hasKey (.data | default dict) "coordd.conf") (eq (dig "metadata" "labels" "app.kubernetes.io/name" "" .) "coord") }}
+{{- /* With objectName, a release may add a second cell as another dependency. */}}
+{{- $counts := or (not $.Values.objectName) (eq (dig "metadata" "annotations" "coord/chart" "" .) $.Template.BasePath) }}
+{{- if and $isCell (eq $owner $release) $counts }}
+{{- $installed = append $installed .metadata.name }}
+{{- end }}
+{{- end }}
+{{- if and (not $listing) (not .Values.objectName) (ne $wanted $release) }}
+{{- fail (printf "Helm cannot see the cluster, and a wrong name would give this cell empty volumes. Set objectName=%s for %s if its pods are named %s-0 and so on, as chart 0.4.0 named them. Otherwise set objectName=%s" $release .Chart.Name $release $wanted) }}
+{{- else if or (not $installed) (has $wanted $installed) }}
+{{- $wanted }}
+{{- else if and (has $release $installed) (not .Values.objectName) }}
+{{- $release }}
+{{- else }}
+{{- fail (printf "the name %s would give this cell empty volumes. Set objectName=%s for %s to keep its data" $wanted (join " or " $installed) .Chart.Name) }}
 {{- end }}
 {{- end }}
 
 {{/* YAML and --set make a number of a tag of digits. */}}
 {{- define "coord.image" -}}
 {{- $tag := .Values.image.tag | default .Chart.AppVersion }}
-{{- print .Values.image.repository ":" (toJson $tag | trimAll "\"") }}
+{{- print (.Values.image.repository | default "coord") ":" (toJson $tag | trimAll "\"") }}
 {{- end }}
 
 {{- define "coord.selector" -}}
@@ -56,7 +78,8 @@ labels:
 {{ .Values.founding | default (ternary "never" "empty" (empty (include "coord.isNew" .))) }}
 {{- end }}
 
-{{/* With fewer nodes, a pod waits. An installation that already runs on fewer must go on running. */}}
+{{/* With fewer nodes, a pod waits. An installation that already runs on fewer must go on running.
+     A tool that only renders the chart may be upgrading such a one. */}}
 {{- define "coord.minNodes" -}}
 {{- $name := include "coord.name" . }}
 {{- $rules := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "template" "spec" "topologySpreadConstraints" list }}
@@ -68,7 +91,8 @@ labels:
 {{- end }}
 {{- end }}
 {{- end }}
-{{- ternary 1 3 (has (len $nodes) (list 1 2)) }}
+{{- $mayBeFewer := or (has (len $nodes) (list 1 2)) (not (lookup "v1" "ConfigMap" .Release.Namespace "")) }}
+{{- .Values.minNodes | default (ternary 1 3 $mayBeFewer) }}
 {{- end }}
 
 {{/* The settings that a server reads only at its start. A change restarts the pods. */}}
@@ -80,7 +104,7 @@ labels:
 {{- if .Values.backup.claim }}
 {{- $own = set $own "backup_dir" "/var/backups/coord" }}
 {{- end }}
-{{- range $key, $value := .Values.settings }}
+{{- range $key, $value := .Values.settings | default dict }}
 {{- if has $key (list "cell" "dir" "founding" "members" "memory" "seat") }}
 {{- fail (printf "settings.%s: the chart sets this itself" $key) }}
 {{- end }}

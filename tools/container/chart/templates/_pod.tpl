@@ -20,7 +20,7 @@ spec:
     {{- $given := .Values.podSecurityContext | default (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) }}
     {{- mergeOverwrite $own $given | toYaml | nindent 4 }}
   topologySpreadConstraints:
-    {{- range $key, $rule := dict "kubernetes.io/hostname" .Values.spread "topology.kubernetes.io/zone" "ScheduleAnyway" }}
+    {{- range $key, $rule := dict "kubernetes.io/hostname" (.Values.spread | default "DoNotSchedule") "topology.kubernetes.io/zone" "ScheduleAnyway" }}
     - topologyKey: {{ $key }}
       maxSkew: 1
       whenUnsatisfiable: {{ $rule }}

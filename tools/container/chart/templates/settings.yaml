@@ -2,9 +2,9 @@
 {{- fail "cell: expected 32 hexadecimal digits, as a string" }}
 {{- end }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" (include "coord.name" .)) }}
-{{- fail "the name of the release, or fullnameOverride, must start with a letter, and have at most 52 characters and no dot" }}
+{{- fail "the name of the release, objectName or fullnameOverride must start with a letter, and have at most 52 characters and no dot" }}
 {{- end }}
-{{- if and (eq .Values.founding "backup") (not .Values.backup.claim) }}
+{{- if and (eq (include "coord.founding" .) "backup") (not .Values.backup.claim) }}
 {{- fail "founding: backup needs backup.claim" }}
 {{- end }}
 {{- $members := list }}
@@ -16,8 +16,10 @@ kind: ConfigMap
 metadata:
   name: {{ include "coord.name" . | quote }}
   {{- include "coord.metadata" . | nindent 2 }}
+  annotations:
+    coord/chart: {{ .Template.BasePath | quote }}
   {{- if include "coord.isNew" . }}
-  annotations: {coord/new: "yes"}
+    coord/new: "yes"
   {{- end }}
 data:
   coordd.conf: |
@@ -36,6 +38,7 @@ metadata:
   labels:
     {{- include "coord.labels" (list . (dict "app.kubernetes.io/managed-by" "Helm")) | nindent 4 }}
   annotations:
+    coord/chart: {{ .Template.BasePath | quote }}
     helm.sh/hook: post-rollback
     meta.helm.sh/release-name: {{ .Release.Name | quote }}
     meta.helm.sh/release-namespace: {{ .Release.Namespace | quote }}
