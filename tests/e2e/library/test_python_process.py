@@ -194,7 +194,10 @@ class Ends(package.WithCell):
                 names = {thread.ident: thread.name for thread in threading.enumerate()}
                 return [names[ident] for ident in sys._current_frames()]
             with coord.connect() as c, c.lock("/dump"):
-                assert dump() == ["MainThread"]
+                end = time.monotonic() + 10
+                while len(sys._current_frames()) > 1:  # the first work may still be in progress
+                    assert time.monotonic() < end, dump()
+                    time.sleep(0.01)
                 import logging
                 dumps = []
                 logging.getLogger("coord").addFilter(lambda _: dumps.append(dump()))
@@ -202,7 +205,7 @@ class Ends(package.WithCell):
                     c.transaction().delete("/dump-node").create("/dump-node").commit()
                     while not dumps:
                         time.sleep(0.01)
-                assert sorted(dumps[0]) == ["MainThread", "coord"], dumps"""))
+                assert set(dumps[0]) == {"MainThread", "coord"}, dumps"""))
 
     def test_registrations_go_on_if_no_further_thread_can_start(self):
         for start in "threading.Thread.start", "_thread.start_new_thread":
