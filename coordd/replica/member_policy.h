@@ -24,10 +24,12 @@ enum {
     MEMBER_TEXT_BYTES = 512, /* a longer message is cut */
 };
 
-/* The numbers in a server's setting `members`, if its cell is on disk. */
+/* The seats in a server's setting `members`, if its cell is on disk. */
 struct listed_seats {
     uint32_t count, numbers[REPLICA_MEMBERS_MAX];
     bool regrow; /* after a restore or recovery, some seats may vote before all have caught up */
+    const char *addresses[REPLICA_MEMBERS_MAX]; /* borrowed until the seats are set again */
+    uint64_t answering[REPLICA_MEMBERS_MAX];    /* the incarnation last heard there, or 0 */
 };
 
 /* What the leader knows. Masks and arrays are by place in `list`. */

@@ -61,12 +61,17 @@ void member_open_seats(struct cell_config *list, const struct replica_member *se
 
 /* ---- rejoining ---- */
 
+static int index_of_seat(const struct listed_seats *seats, uint32_t seat)
+{
+    for (int i = 0; i < (int)seats->count; i++)
+        if (seats->numbers[i] == seat)
+            return i;
+    return -1;
+}
+
 bool member_seat_is_listed(const struct member_survey *s, uint32_t seat)
 {
-    for (uint32_t i = 0; i < s->seats.count; i++)
-        if (s->seats.numbers[i] == seat)
-            return true;
-    return false;
+    return index_of_seat(&s->seats, seat) >= 0;
 }
 
 bool member_has_rejoined(const struct cell_config *list, const struct cell_member *m)
@@ -166,6 +171,21 @@ static enum err check_rejoin(const struct member_survey *s, const Coord__V1__Mem
     return member_check_program(s, q->level, edit);
 }
 
+/* The address in the request proves nothing: a retired machine may have its successor's name, and
+ * one with the wrong folder names another's. A memory cell does not reread its settings. */
+static enum err check_address(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
+                              struct member_edit *edit)
+{
+    int index = index_of_seat(&s->seats, q->seat);
+
+    if (!q->on_disk || s->seats.answering[index] == q->incarnation)
+        return ERR_OK;
+    return member_conclude(edit, ERR_UNAVAILABLE,
+                           "the leader's setting `members` gives seat %u to %s, and the leader "
+                           "does not reach this server there",
+                           q->seat, s->seats.addresses[index]);
+}
+
 enum err member_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                        struct member_edit *edit)
 {
@@ -185,6 +205,8 @@ enum err member_rejoin(const struct member_survey *s, const Coord__V1__MemberRej
             return member_conclude(edit, ERR_UNAVAILABLE,
                                    "seat %u is taken: member %u (%s) still answers", q->seat,
                                    s->list->members[i].id, s->list->members[i].address);
+    if ((e = check_address(s, q, edit)) != ERR_OK)
+        return e;
     if (successor >= 0 && edit->list.members[successor].role == MEMBER_INVITED) {
         m = &edit->list.members[successor];
         m->seat = q->seat;

@@ -113,12 +113,13 @@ static void tell_of_move(const struct cell_config *list, uint64_t incarnation,
 }
 
 bool claim_answer(struct claim *c, const struct unary_request *request,
-                  Coord__V1__SeatReport *answer)
+                  Coord__V1__SeatReport *answer, bool *ret_may_be_empty)
 {
     const struct epoch_report *own = &c->epoch_poll.own.report;
     Coord__V1__SeatQuestion *q =
         coord__v1__seat_question__unpack(NULL, request->bytes.length, request->bytes.data);
     bool is_aware = q != NULL && q->asker != NULL;
+    *ret_may_be_empty = !is_aware || q->asker->number == 0;
     if (is_aware && request->of_operator)
         epoch_poll_hear(&c->epoch_poll, q->asker);
     if (is_aware && c->has_host)

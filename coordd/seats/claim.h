@@ -40,7 +40,7 @@ int64_t claim_wake_at_ns(const struct claim *c);
 /* Takes in the asker's report, and adds this server's to `answer`, whose `standing` the caller
  * provides. False: the server stays silent. */
 bool claim_answer(struct claim *c, const struct unary_request *request,
-                  Coord__V1__SeatReport *answer);
+                  Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
 /* A server with a leader that was heard in the last seconds, or NULL. */
 const struct epoch_poll_entry *claim_find_led(const struct claim *c);
 

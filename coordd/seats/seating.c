@@ -34,6 +34,7 @@ enum {
     LOOK_MS = 100,      /* at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
     COMPARE_MS = 5000,  /* a leader asks the seats for their settings */
+    CALLED_MS = 100,    /* or sooner, when an empty server has asked it */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
     REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
@@ -62,6 +63,8 @@ struct seating {
     struct order order;
     struct claim claim;
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
+    bool is_called;               /* an empty server has asked since the last pass began */
+    bool has_asked_as_leader;
     enum activity activity;
     uint32_t leader, pause_ms;
     int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;
@@ -113,14 +116,18 @@ static bool has_seats(const struct seating *m)
 
 /* ---- tasks: they return an exit status ---- */
 
-static bool list_seats(struct seating *m)
+/* `reports` are those of a whole pass, or NULL. */
+static bool list_seats(struct seating *m, const struct seat_report *reports)
 {
     const struct seats_config *c = &m->config.seating;
     struct listed_seats seats = {.count = c->in_memory ? 0 : c->seats_count,
                                  .regrow = host_members(m->host)->epoch > CELL_EPOCH_FIRST &&
                                            !host_loaded(m->host)->epoch.founded};
-    for (uint32_t i = 0; i < seats.count; i++)
+    for (uint32_t i = 0; i < seats.count; i++) {
         seats.numbers[i] = c->seats[i].id;
+        seats.addresses[i] = c->seats[i].address;
+        seats.answering[i] = reports != NULL ? reports[i].incarnation : 0;
+    }
     return host_set_seats(m->host, &seats);
 }
 
@@ -128,7 +135,7 @@ static bool list_seats(struct seating *m)
 static int check_member(struct seating *m)
 {
     const char *name = host_identity(m->host)->cell_name;
-    if (!list_seats(m))
+    if (!list_seats(m, NULL))
         LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
                   log_text("so", "serve it without --members"));
     else if (!m->config.seating.in_memory && strcmp(name, m->config.seating.name) != 0)
@@ -319,10 +326,18 @@ static void report_as_member(struct seating *m)
         .epoch = list->epoch};
 }
 
+/* A follower makes no passes, so a new leader may know a name by the address of a retired machine.
+ */
 static void begin_asking(struct seating *m)
 {
+    if (m->seat.own.leads && !m->has_asked_as_leader) {
+        pass_release(&m->pass);
+        pass_init(&m->pass, &m->config, &m->claim.epoch_poll);
+    }
+    m->has_asked_as_leader = m->seat.own.leads;
     m->activity = ASKING;
     m->asked_ns = clock_now_ns();
+    m->is_called = false;
     pass_begin(&m->pass);
 }
 
@@ -353,6 +368,9 @@ static bool look(struct seating *m)
     if (self != NULL && self->role == MEMBER_VOTER && c.view.applied >= list->voters_slot)
         m->seat.own.phase = SEAT_VOTER;
     m->seat.own.leads = c.view.serving;
+    if (m->has_asked_as_leader && !c.view.serving)
+        CHECK(list_seats(m, NULL));
+    m->has_asked_as_leader &= c.view.serving;
     char *warning = host_epoch_status(m->host)->seats_warning;
     warning[0] = '\0';
     if (c.view.serving && has_seats(m))
@@ -366,8 +384,10 @@ static bool put_report(void *context, const struct unary_request *request, struc
     Coord__V1__SeatReport answer = COORD__V1__SEAT_REPORT__INIT;
     Coord__V1__EpochReport standing;
     answer.standing = &standing;
-    if (host_fault(m->host) != 0 || !claim_answer(&m->claim, request, &answer))
+    bool is_empty;
+    if (host_fault(m->host) != 0 || !claim_answer(&m->claim, request, &answer, &is_empty))
         return false;
+    m->is_called |= is_empty && request->of_operator && m->seat.on_disk;
     if (has_seats(m) && m->activity != ENDED) {
         (void)look(m);
         m->seat.own.order = order_in_force(&m->order);
@@ -592,6 +612,8 @@ static void decide(struct seating *m)
     struct seat_decision d = seat_decide(&m->seat, m->pass.reports);
     m->differing = m->differed & seats_differing(&m->pass);
     m->differed = seats_differing(&m->pass);
+    if (m->is_open && m->has_asked_as_leader)
+        CHECK(list_seats(m, m->pass.reports));
     if (!m->is_loaded)
         order_note_pass(&m->order, &m->pass);
     if (m->order.seats == SEATS_ALL_EMPTY && d.move != SEAT_TAKEN && is_overlooking(m))
@@ -657,7 +679,7 @@ static void take_settings(struct seating *m)
     m->config.seating = m->review.read;
     apply_settings(m);
     if (m->is_loaded)
-        CHECK(list_seats(m));
+        CHECK(list_seats(m, NULL));
     LOG_INFO("seats", log_text("text", "reloaded the settings"),
              log_number("count", m->seat.count));
 }
@@ -705,9 +727,9 @@ static bool needs_pass(const struct seating *m, int64_t now_ns)
 {
     if (!m->is_open)
         return !m->is_loaded && !m->is_lent;
+    int64_t every_ms = m->is_called ? CALLED_MS : m->differed != 0 ? 2 * REVIEW_MS : COMPARE_MS;
     return now_ns >= m->led_ns + ms_to_ns(STRANDED_MS) ||
-           (m->seat.own.leads &&
-            now_ns >= m->asked_ns + ms_to_ns(m->differed != 0 ? 2 * REVIEW_MS : COMPARE_MS));
+           (m->seat.own.leads && now_ns >= m->asked_ns + ms_to_ns(every_ms));
 }
 
 static void end_pause(struct seating *m, int64_t now_ns)

@@ -384,7 +384,7 @@ static void test_policy__a_seat_on_disk_takes_up_an_operators_replacement(void)
     begin(3, 0);
     down(3, 0);
     CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "lacks seat 3"));
-    survey.seats = (struct listed_seats){3, {1, 2, 3}, false};
+    survey.seats = (struct listed_seats){3, {1, 2, 3}, false, {"h1:1", "h2:1", "h3:1"}, {0, 0, 9}};
     CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "need feature level 4"));
     list.level = LEVEL_BOUNDS;
     CU_ASSERT(takes(REPLACE(.id = 3, .secret = SECRET(4))));
@@ -394,6 +394,23 @@ static void test_policy__a_seat_on_disk_takes_up_an_operators_replacement(void)
     CU_ASSERT(step() == PLAN_LIST && have_role(MEMBER_LEARNER, "none"));
     list.memory = true;
     CU_ASSERT(refuses(rejoin, ERR_INVALID, "this is a memory cell"));
+}
+
+static void test_policy__a_seat_belongs_to_the_server_at_its_listed_address(void)
+{
+    const Coord__V1__Admin *rejoin = REJOIN(3, 9, "h3:1");
+
+    rejoin->rejoin->on_disk = true;
+    begin(3, 0);
+    down(3, 0);
+    list.level = LEVEL_BOUNDS;
+    survey.seats = (struct listed_seats){3, {1, 2, 3}, false, {"h1:1", "h2:1", "h3:1"}, {9, 9, 0}};
+    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "gives seat 3 to h3:1"));
+    survey.seats.answering[2] = 8;
+    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "gives seat 3 to h3:1"));
+    survey.seats.answering[2] = 9;
+    survey.seats.addresses[2] = "another-spelling:1";
+    CU_ASSERT(takes(rejoin) && have_role(MEMBER_LEARNER, "4"));
 }
 
 static void test_policy__a_member_that_answers_again_keeps_its_seat(void)
@@ -430,6 +447,7 @@ int main(int argc, char **argv)
         TEST(test_policy__only_a_successor_shares_a_seat),
         TEST(test_policy__a_rebooted_machine_is_a_new_member_in_its_seat),
         TEST(test_policy__a_seat_on_disk_takes_up_an_operators_replacement),
+        TEST(test_policy__a_seat_belongs_to_the_server_at_its_listed_address),
         TEST(test_policy__a_member_that_answers_again_keeps_its_seat),
     };
 

@@ -67,8 +67,10 @@ static void expand(const struct world *w, const struct model_cell *c, struct cel
 {
     *list = (struct cell_config){.memory = !w->on_disk, .level = LEVEL_BOUNDS, .next_id = 100};
     *s = (struct member_survey){.list = list};
-    for (int i = 0; w->on_disk && i < w->machines[leader_of(w, c->epoch)].own.listed; i++)
+    for (int i = 0; w->on_disk && i < w->machines[leader_of(w, c->epoch)].own.listed; i++) {
+        s->seats.addresses[i] = seats[i].address;
         s->seats.numbers[s->seats.count++] = seats[i].id;
+    }
     for (uint32_t place = 0; place < 2u * w->count; place++) {
         uint32_t i = place / 2;
         bool holds = place % 2 == 0;
@@ -125,6 +127,7 @@ const char *rejoin(struct world *w, uint8_t epoch, int seat, uint8_t boot, bool 
     expand(w, &w->cells[c], &list, &survey);
     if (deaf)
         survey.alive = 0;
+    survey.seats.answering[seat] = boot; /* what the leader has heard may be stale too */
     q.seat = seats[seat].id;
     q.incarnation = boot;
     q.on_disk = w->on_disk;

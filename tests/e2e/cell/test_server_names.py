@@ -8,7 +8,7 @@ import socket
 import subprocess
 import unittest
 
-from support import cell, unshared
+from support import cell, memory_cell, unshared
 
 PORT_TAKEN, NO_ADDRESS = 10, 22
 PORT = 7400
@@ -78,6 +78,24 @@ class Names(unittest.TestCase):
         self.hosts.write_text("127.0.0.21 alpha\n")
         self.link()
         self.assertEqual(self.beta.said().count("cannot resolve"), 1)
+
+    def test_a_retired_machine_with_the_name_of_its_successor_gets_no_seat(self):
+        self.dns.close()
+        self.hosts.write_text(HOSTS + "127.0.0.13 gamma\n")
+        c = memory_cell.DiskCell(3)
+        for server, name in zip(c.servers, ("alpha", "beta", "gamma")):
+            server.address = f"{name}:{PORT}"
+        c.endpoints = ",".join(server.address for server in c.servers)
+        with c:
+            gamma = c.server(3)
+            if c.leading() is not gamma:
+                c.ok("step-down", "--to", "3")
+            gamma.pause()
+            self.hosts.write_text(HOSTS + "127.0.0.23 gamma\n")
+            c.power_off(gamma)
+            gamma.start(*c.arguments(3), "--listen", f"127.0.0.13:{PORT}")
+            memory_cell.says(gamma, "gives seat 3 to gamma")
+            self.assertEqual(c.reboot(gamma)[3], 4)
 
     def test_every_address_of_a_name_is_dialled(self):
         self.hosts.write_text(HOSTS + "127.0.0.21 alpha\n")

@@ -112,6 +112,50 @@ class Healing(unittest.TestCase):
         self.assertEqual(c.ok("get", "/kept").strip(), "1")
 
 
+class Addresses(unittest.TestCase):
+    def test_an_empty_machine_elsewhere_does_not_take_a_seat_during_a_reboot(self):
+        with DiskCell(3, tls=True) as c:
+            member, retired, misled = c.server(3), c.machine(), c.machine()
+            self.addCleanup(retired.kill)
+            self.addCleanup(misled.kill)
+            member.stop()
+            retired.start(*c.arguments(3), "--members", c.members.replace(member.address, retired.address))
+            misled.start(*c.arguments(3), "--listen", misled.address)
+            for intruder in retired, misled:
+                says(intruder, f"gives seat 3 to {member.address}")
+            c.boot(member)
+            self.assertEqual(c.wait_seated(), {1: 1, 2: 2, 3: 3})
+
+    def test_the_address_may_be_spelled_differently_and_may_change(self):
+        with DiskCell(3) as c:
+            server = c.server(3)
+            c.own_options[3] = ("--members", c.members.replace("127.0.0.1", "localhost"))
+            self.assertEqual(c.reboot(server)[3], 4)
+            c.power_off(server)
+            old, server.address = server.address, f"127.0.0.1:{cell.free_ports(1)}"
+            c.own_options[3] = ("--members", c.members.replace(old, server.address))
+            c.boot(server)
+            says(server, f"gives seat 3 to {old}")
+            c.configure()
+            self.assertEqual(c.wait_seated()[3], 5)
+
+    @unittest.skipIf(release.V0_4.missing(), release.V0_4.missing())
+    def test_an_empty_seat_of_0_4_joins_a_new_leader(self):
+        release.V0_4.build()
+        c = DiskCell(3, ("--no-wait", "--level-after", "never"))
+        self.addCleanup(c.close)
+        c.configure()
+        for server in c.servers:
+            server.start(*c.arguments(server.id), program=release.V0_4.coordd)
+        c.wait_seated()
+        for server in c.servers[:2]:
+            server.stop()
+            c.start()
+        c.power_off(c.server(3))
+        c.server(3).start(*c.arguments(3), program=release.V0_4.coordd)
+        self.assertEqual(c.wait_seated()[3], 4)
+
+
 class Founding(unittest.TestCase):
     def test_a_second_founding_waits_and_repeats_no_token(self):
         with DiskCell(3) as c:
