@@ -1,7 +1,7 @@
 # The commands that prepare, check or repair a directory, and `coordd dev`.
 add_library(coord_admin STATIC
     dev.c dev_cell.c dev_command.c dev_tls.c epoch_config.c init.c join.c new_epoch.c recover.c
-    cell_command.c cell_files.c loan.c old_servers.c restore.c spool.c verify.c
+    cell_command.c cell_files.c loan.c old_servers.c owner.c restore.c spool.c verify.c
     fingerprint.c)
 target_link_libraries(coord_admin
     PUBLIC coord_host

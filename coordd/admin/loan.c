@@ -25,6 +25,11 @@ int loan_begin(const char *dir)
     return loan;
 }
 
+bool loan_was_refused(const char *dir)
+{
+    return !cell_file_exists(dir, LOAN_FILE);
+}
+
 void loan_end(const char *dir, int loan)
 {
     if (loan < 0)

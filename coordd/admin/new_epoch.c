@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "coordd/admin/old_servers.h"
+#include "coordd/admin/owner.h"
 #include "coordd/contract/chunk.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
@@ -274,6 +275,16 @@ enum store_result new_epoch_fill(void *context, const char *path, char *why, siz
         result = write_facts(n, why, why_bytes);
     if (result == STORE_OK)
         await_epoch(n);
+    return result;
+}
+
+enum store_result new_epoch_write(struct new_epoch *n, bool replaces, char *why, size_t why_bytes)
+{
+    const char *dir = n->config->dir;
+    owner_enter(dir);
+    enum store_result result = replaces ? stage_replace(dir, new_epoch_fill, n, why, why_bytes)
+                                        : stage_create(dir, new_epoch_fill, n, why, why_bytes);
+    owner_leave();
     return result;
 }
 

@@ -45,6 +45,8 @@ int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const c
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
 /* The context is the struct new_epoch. */
 stage_fill new_epoch_fill;
+/* Writes an unused directory, or replaces the files of a locked one, as its owner (owner.h). */
+enum store_result new_epoch_write(struct new_epoch *n, bool replaces, char *why, size_t why_bytes);
 /* Takes the result of writing the directory: reports a failure, or restricts the access. */
 int new_epoch_finish(const struct new_epoch *n, enum store_result result, const char *why);
 /* The same after new_epoch_plan; it also names the only voter and the next steps. */

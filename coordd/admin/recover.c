@@ -9,6 +9,7 @@
 #include "coordd/admin/cell_files.h"
 #include "coordd/admin/loan.h"
 #include "coordd/admin/new_epoch.h"
+#include "coordd/admin/owner.h"
 #include "coordd/admin/verify.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/say.h"
@@ -145,7 +146,7 @@ static int force(struct recovery *r)
     if (status != COORDD_EXIT_OK)
         return status;
     uint32_t kept = stage_kept_number(c->dir);
-    enum store_result result = stage_replace(c->dir, new_epoch_fill, n, r->why, sizeof r->why);
+    enum store_result result = new_epoch_write(n, true, r->why, sizeof r->why);
     if (result == STORE_OK)
         say("The old files are in %s/" STAGE_KEPT "%u. The member has a new id; change the "
             "setting `id` if you use it.",
@@ -182,19 +183,27 @@ static int recover(struct recovery *r)
     return COORDD_EXIT_OK;
 }
 
+static const char *advise_on_lock(const char *dir, int loan)
+{
+    if (loan < 0)
+        return "; stop the running server first";
+    return loan_was_refused(dir)
+               ? "; the running server has a leader and needs no recovery, or must be stopped first"
+               : "; the running server has not released it in time, so stop it first";
+}
+
 int recover_run(const struct epoch_config *config, const struct store_options *storage)
 {
     struct recovery r = {.next = {.task = "recover", .config = config, .storage = storage}};
+    owner_enter(config->dir);
     int lock = -1, loan = loan_begin(config->dir);
     enum store_result result =
         config->force ? store_lock(config->dir, &lock, r.why, sizeof r.why) : STORE_OK;
+    owner_leave();
     int status = result == STORE_OK
                      ? recover(&r)
                      : say_error(exit_for_store(result), "%s%s", r.why,
-                                 result != STORE_LOCKED ? ""
-                                 : loan < 0             ? "; stop the running server first"
-                                            : "; the running server has a leader and needs no "
-                                              "recovery, or must be stopped first");
+                                 result == STORE_LOCKED ? advise_on_lock(config->dir, loan) : "");
     salvage_release(&r.next.salvage);
     inspection_close(&r.old);
     if (lock >= 0)

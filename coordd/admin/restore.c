@@ -58,7 +58,7 @@ static int restore(struct new_epoch *n, const struct backup_info *info)
     status = new_epoch_announce(n, "all writes after the backup, although they were acknowledged");
     if (status != COORDD_EXIT_OK)
         return status;
-    return new_epoch_report(n, stage_create(c->dir, new_epoch_fill, n, why, sizeof why), why);
+    return new_epoch_report(n, new_epoch_write(n, false, why, sizeof why), why);
 }
 
 int restore_run(const struct epoch_config *config, const struct store_options *storage)

@@ -215,8 +215,7 @@ static int restore(struct new_epoch *n, const struct byzantine_restore *c,
     status =
         new_epoch_promise(n, "all writes after the backup, although they were acknowledged", NULL);
     if (status == COORDD_EXIT_OK)
-        status = new_epoch_finish(
-            n, stage_create(c->common.dir, new_epoch_fill, n, why, sizeof why), why);
+        status = new_epoch_finish(n, new_epoch_write(n, false, why, sizeof why), why);
     if (status != COORDD_EXIT_OK)
         return status;
     char cell[2 * REPLICA_CELL_ID_BYTES + 1];

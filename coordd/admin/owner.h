@@ -1,0 +1,14 @@
+/* owner.h - lets root write a data directory as the user whose server runs on it.
+ *
+ * The files then have the right owner from their creation, also after a crash. Root cannot be
+ * tricked into writing elsewhere through a link that this user has made. */
+#ifndef COORD_ADMIN_OWNER_H
+#define COORD_ADMIN_OWNER_H
+
+/* Until owner_leave, this thread writes as the owner of the member's files, else of the directory,
+ * else of its parent. It may still read everything. Both do nothing for another user than root, and
+ * keep errno. */
+void owner_enter(const char *dir);
+void owner_leave(void);
+
+#endif
