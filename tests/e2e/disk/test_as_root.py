@@ -47,12 +47,14 @@ class AsRoot(unittest.TestCase):
         self.assertIn("has a leader", c.begin_epoch(self.server, "recover", "--force").stderr)
         c.power_off(*c.servers[1:])
         c.boot(*c.servers[1:])
-        self.server.pause()
-        self.assertIn("has not released it", c.begin_epoch(self.server, "recover", "--force").stderr)
-        self.server.resume()
         done = c.begin_epoch(self.server, "recover", "--force", "--no-wait")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assert_serves()
+
+    @cell.full_only
+    def test_a_server_that_hangs_is_not_said_to_have_a_leader(self):
+        self.server.pause()
+        self.assertIn("has not released it", self.cell.begin_epoch(self.server, "recover", "--force").stderr)
 
     def test_restore_from_a_file_that_only_root_can_read(self):
         c, private = self.cell, self.enterContext(tempfile.TemporaryDirectory())
