@@ -43,7 +43,7 @@ function(coord_choose_flags folder)
     if(COORD_SHIPPED_LINK AND (folder STREQUAL "tools/bench" OR NOT folder MATCHES "^tools/"))
         set(flags "-O3 ${COORD_DEBUG_INFO} ${COORD_SHIPPED_LINK}")
         # Ordinary code as well, where libcoord.a, the tools or the tests need it.
-        if(COORD_TESTS OR folder MATCHES "^(proto|libcoord|coordd/(contract|daemon|os))")
+        if(COORD_TESTS OR folder MATCHES "^(proto|libcoord|coordd/(contract|daemon|os|settings))")
             string(APPEND flags " -ffat-lto-objects")
         endif()
     endif()

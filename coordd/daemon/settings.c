@@ -241,15 +241,44 @@ enum err settings_read_text(const char *path, char **ret, char *why)
     return e;
 }
 
+enum err settings_take_text(const struct setting *settings, size_t count, const char *path,
+                            const char *text, char *why)
+{
+    char *copy = check_strdup(text), *rest = copy;
+    uint64_t given = 0;
+    enum err result = ERR_OK;
+    for (unsigned number = 1; result == ERR_OK && rest != NULL; number++)
+        result = take_line(settings, count, path, number, settings_line_next(&rest), &given, why);
+    free(copy);
+    return result;
+}
+
 enum err settings_take_file(const struct setting *settings, size_t count, const char *path,
                             char *why)
 {
     char *text = NULL;
-    uint64_t given = 0;
     enum err result = settings_read_text(path, &text, why);
-    char *rest = text;
-    for (unsigned number = 1; result == ERR_OK && rest != NULL; number++)
-        result = take_line(settings, count, path, number, settings_line_next(&rest), &given, why);
+    if (result == ERR_OK)
+        result = settings_take_text(settings, count, path, text, why);
     free(text);
     return result;
+}
+
+bool settings_find_value(const char *text, const char *key, char ret[SETTING_TEXT_BYTES_MAX])
+{
+    char value[SETTING_TEXT_BYTES_MAX], why[SETTINGS_WHY_BYTES];
+    const struct setting wanted = {
+        .key = key, .kind = SETTING_TEXT, .in_file = true, .value = value};
+    char *copy = check_strdup(text);
+    bool is_found = false;
+    for (char *rest = copy; rest != NULL;) {
+        uint64_t given = 0;
+        if (take_line(&wanted, 1, "", 0, settings_line_next(&rest), &given, why) == ERR_OK &&
+            given != 0) {
+            memcpy(ret, value, strlen(value) + 1);
+            is_found = true;
+        }
+    }
+    free(copy);
+    return is_found;
 }

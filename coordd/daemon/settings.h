@@ -48,6 +48,11 @@ MUST_USE enum err settings_take_arguments(const struct setting *settings, size_t
 /* ERR_NO_NODE if there is no such file. */
 MUST_USE enum err settings_take_file(const struct setting *settings, size_t count, const char *path,
                                      char *why);
+/* The same for a file's text. `path` is for the error. */
+MUST_USE enum err settings_take_text(const struct setting *settings, size_t count, const char *path,
+                                     const char *text, char *why);
+/* The value on the last line that sets `key`, if there is one. Other lines may be wrong. */
+bool settings_find_value(const char *text, const char *key, char ret[SETTING_TEXT_BYTES_MAX]);
 /* A text file of up to 1 MiB, as UTF-8. The caller frees *ret, also after a failure. */
 MUST_USE enum err settings_read_text(const char *path, char **ret, char *why);
 

@@ -30,6 +30,8 @@ bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_W
 bool tls_members_equal(const struct tls_members *a, const struct tls_members *b);
 /* False if the list lacks the id. */
 bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES]);
+/* The member that has this DNS name, or 0. Unless `wanted` is 0, only that member counts. */
+uint32_t tls_member_named(const struct tls_members *members, const char *dns, uint32_t wanted);
 
 /* The member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only that
  * member counts. */

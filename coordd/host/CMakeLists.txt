@@ -7,5 +7,5 @@ add_library(coord_host STATIC
     backup/backups.c)
 target_compile_definitions(coord_host PRIVATE COORD_VERSION="${COORD_VERSION}")
 target_link_libraries(coord_host
-    PUBLIC coord_settings coord_rpc coord_progress
+    PUBLIC coord_settings coord_replica coord_seat coord_storage coord_rpc coord_progress
     PRIVATE coord_flags Threads::Threads)

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,8 +23,10 @@
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
 #include "coordd/main/serve.h"
+#include "coordd/os/say.h"
 #include "coordd/os/text.h"
 #include "coordd/settings/config_cells.h"
+#include "coordd/settings/config_text.h"
 #include "libcoord/base/lookalike.h"
 
 #define EPOCH_OPTIONS                                                                   \
@@ -94,6 +97,12 @@ static const char help_serve[] =
     "    --checkpoint-slots N   save the state after N log entries,\n"
     "    --checkpoint-bytes N   or after N bytes of values\n"
     "    --log-keep-slots N     log entries kept after they are saved in the state\n";
+
+static const char help_check[] =
+    "coordd check FILE\n"
+    "    Check a file for `serve --config`, and start nothing. Exits with 0 if the\n"
+    "    server accepts its settings, and otherwise names the mistake and exits with 2.\n"
+    "    It opens no certificate, directory or port.\n";
 
 static const char help_cell[] =
     "coordd cell start|stop|remove --dir DIR\n"
@@ -203,6 +212,25 @@ static int run_serve(int argc, char **argv, const struct host_parts *parts)
     return status;
 }
 
+static int run_check(int argc, char **argv, const struct host_parts *parts)
+{
+    char file[SETTING_TEXT_BYTES_MAX] = "", why[SETTINGS_WHY_BYTES], *text = NULL;
+    const struct setting settings[] = {{.key = "FILE", .kind = SETTING_OPERAND, .value = file},
+                                       {.key = "config", .kind = SETTING_PATH, .value = file}};
+    (void)parts;
+    if (settings_take_arguments(settings, 2, argc, argv, why) != ERR_OK)
+        return wrong_usage(why);
+    if (file[0] == '\0')
+        return wrong_usage("check: the settings file is missing");
+    bool is_valid = settings_read_text(file, &text, why) == ERR_OK &&
+                    config_text_check(file, text, why) == ERR_OK;
+    free(text);
+    if (!is_valid)
+        return wrong_usage(why);
+    say("%s: the settings are valid", file);
+    return COORDD_EXIT_OK;
+}
+
 static int run_cell(int argc, char **argv, const struct host_parts *parts)
 {
     struct cell_command command;
@@ -291,6 +319,7 @@ static const struct subcommand {
 } subcommands[] = {
     {"init", "create the data directory of a member of a new cell", help_init, run_init},
     {"serve", "run a member of one or several cells", help_serve, run_serve},
+    {"check", "check a settings file", help_check, run_check},
     {"cell", "start, stop or remove one of a server's cells", help_cell, run_cell},
     {"join", "join a running cell, then serve", help_join, run_join},
     {"set-addresses", "correct the addresses in a stopped member", help_set_addresses,

@@ -267,11 +267,19 @@ static enum err check_listen(const char *key, const char *text, char *why)
     return settings_refuse(why, "%s: expected host:port, not '%.64s'", key, text);
 }
 
-/* Reads the settings of `coordd serve`, and `more` besides. */
-static enum err parse_serve(int argc, char **argv, const struct setting *more, size_t more_count,
-                            bool shared, struct serve_config *ret, char *why)
+/* What is read besides the arguments of `coordd serve`. */
+struct reading {
+    const struct setting *more; /* further settings */
+    size_t more_count;
+    bool shared;             /* the cell is one of several */
+    const char *name, *text; /* if not NULL, a file's text in place of --config and --dir */
+};
+
+static enum err parse_serve(int argc, char **argv, struct reading r, struct serve_config *ret,
+                            char *why)
 {
     struct serve_config c = {.argc = argc, .argv = argv};
+    bool shared = r.shared;
     char tls[SETTING_TEXT_BYTES_MAX] = TLS_UNSET, tls_members[SETTING_TEXT_BYTES_MAX] = "";
     char cell[SETTING_TEXT_BYTES_MAX] = "";
     char audit[SETTING_TEXT_BYTES_MAX] = "admin", style[SETTING_TEXT_BYTES_MAX] = "text";
@@ -319,13 +327,15 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
     size_t count = 0;
     while (settings[count].key != NULL)
         count++;
-    for (size_t i = 0; i < more_count; i++)
-        settings[count++] = more[i];
+    for (size_t i = 0; i < r.more_count; i++)
+        settings[count++] = r.more[i];
     struct seats_settings seating;
     config_seats_rows(&seating, settings + count);
-    if (more_count == 0) /* nobody takes a seat with a token */
+    if (r.more_count == 0) /* nobody takes a seat with a token */
         count += SEATS_SETTINGS_COUNT;
     enum err e = settings_take_arguments(settings, count, argc, argv, why);
+    if (e == ERR_OK && r.text != NULL)
+        e = settings_take_text(settings, count, r.name, r.text, why);
     if (e == ERR_OK && c.file[0] != '\0') {
         e = settings_take_file(settings, count, c.file, why);
         /* Once more: an option on the command line outweighs the file. */
@@ -342,7 +352,7 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
         e = settings_refuse(why, "cells_dir: give it as an option or in --config");
     if (e != ERR_OK)
         return ERR_INVALID;
-    if (c.dir[0] == '\0')
+    if (c.dir[0] == '\0' && r.text == NULL)
         return missing("--dir", why);
     if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK ||
         take_log_format(style, &c, why) != ERR_OK ||
@@ -388,12 +398,17 @@ static enum err parse_serve(int argc, char **argv, const struct setting *more, s
 
 enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why)
 {
-    return parse_serve(argc, argv, NULL, 0, false, ret, why);
+    return parse_serve(argc, argv, (struct reading){0}, ret, why);
+}
+
+enum err config_serve_text(const char *name, const char *text, struct serve_config *ret, char *why)
+{
+    return parse_serve(0, NULL, (struct reading){.name = name, .text = text}, ret, why);
 }
 
 enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why)
 {
-    return parse_serve(argc, argv, NULL, 0, true, ret, why);
+    return parse_serve(argc, argv, (struct reading){.shared = true}, ret, why);
 }
 
 enum err config_check_address(const char *what, const char *text, bool may_be_wildcard, char *why)
@@ -462,7 +477,8 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
         {.key = "no_serve", .kind = SETTING_FLAG, .value = &c.only_prepares},
         {"timeout", SETTING_DURATION, false, &timeout_ms, 100, DAY_MS},
     };
-    enum err e = parse_serve(argc, argv, more, sizeof more / sizeof more[0], false, &c.serve, why);
+    const struct reading r = {.more = more, .more_count = sizeof more / sizeof more[0]};
+    enum err e = parse_serve(argc, argv, r, &c.serve, why);
     if (e == ERR_OK && (c.address[0] == '\0' || token[0] == '\0'))
         e = missing(token[0] == '\0' ? "the token" : "--address", why);
     if (e == ERR_OK)
@@ -480,10 +496,11 @@ enum err config_join(int argc, char **argv, struct join_config *ret, char *why)
 enum err config_reread(const struct serve_config *config, struct serve_config *ret, char *why)
 {
     struct join_config c;
-    enum err e = config->join_address != NULL
-                     ? config_join(config->argc, config->argv, &c, why)
-                     : parse_serve(config->argc, config->argv, NULL, 0,
-                                   config->neighbours_count > 0, &c.serve, why);
+    enum err e =
+        config->join_address != NULL
+            ? config_join(config->argc, config->argv, &c, why)
+            : parse_serve(config->argc, config->argv,
+                          (struct reading){.shared = config->neighbours_count > 0}, &c.serve, why);
     if (e == ERR_OK)
         *ret = c.serve;
     return e;

@@ -92,6 +92,9 @@ MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
 /* For one of several cells, whose DIR/coordd.conf must leave the process's settings alone. */
 MUST_USE enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why);
+/* The text of a --config file alone. `name` is for the error. */
+MUST_USE enum err config_serve_text(const char *name, const char *text, struct serve_config *ret,
+                                    char *why);
 MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, char *why);
 /* Reads the arguments and the file of a running server again. */
 MUST_USE enum err config_reread(const struct serve_config *config, struct serve_config *ret,

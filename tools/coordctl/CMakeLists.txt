@@ -102,7 +102,7 @@ add_library(coordctl_parts STATIC
     shell/tab.c
     shell/words.c)
 target_link_libraries(coordctl_parts
-    PRIVATE coord_flags
+    PRIVATE coord_flags coord_settings
     PUBLIC coord_common coord_cert coord_encoding coord_progress)
 target_include_directories(coordctl_parts SYSTEM PRIVATE ${HISTEDIT_INCLUDE_DIR})
 

@@ -47,6 +47,43 @@ class FiveMachines(hosts.Hosts):
             self.sh(f"coordctl cert {words}", ".../etc/coord...")
 
 
+class Settings(hosts.Hosts):
+    PAGE = "operate/routine.md"
+
+    def setUp(self):
+        super().setUp()
+        self.sh("coordctl setup prod --name prod x y z")
+        self.shared = self.folder / "prod/coordd.conf"
+        self.first = self.shared.read_text()
+
+    def test_setup_and_the_check_refuse_what_the_server_refuses(self):
+        handed_out = (self.folder / "prod/member-3/coordd.conf").read_text()
+        for line, said in (("lease_ms = soon", ":9: lease_ms: expected a number"), ("leese_ms = 500", "unknown key"),
+                           ("tls = off", "given twice"), ("id = 1", "give --seat instead"), ("memory = 1", "could not begin"),
+                           ("audit = some", "expected admin or all"), ("tls_members = x", "expected ID=DNS-NAME"),
+                           ("members = 1=x:1", "members"), ("SEAT=2", "(?i)seat"),
+                           ("a\0b", "not a text file")):
+            self.shared.write_text(f"{self.first}{line}\n")
+            self.assertRegex(self.sh("coordctl setup prod x y z", "(exit 1)"), said)
+            self.assertEqual((self.folder / "prod/member-3/coordd.conf").read_text(), handed_out)
+            (self.folder / "by-hand.conf").write_text(handed_out.replace(self.first, self.shared.read_text()))
+            for command in "check", "serve --dir data --config":
+                self.assertRegex(self.sh(f"coordd {command} by-hand.conf", "(exit 2)"), said)
+        for text, said in ((self.first.replace("cell =", "#"), "needs --cell"), (self.first + "heartbeat_ms = 176", "half of the lease"),
+                           (self.first.replace("7480", "7400"), "use that port"), (self.first + "tls_members = 1=x,2=y", "seat 3 has no name")):
+            self.shared.write_text(text)
+            self.sh("coordctl setup prod x y z", f"...{said}...", "(exit 1)")
+
+    def test_setup_reads_its_files_as_the_server_does(self):
+        text = self.first.replace("name = prod", ' Name="prod" # ours') + "  LISTEN = '10.0.0.1:7400'\n"
+        for encoding in "utf-8-sig", "utf-16":
+            self.shared.write_text(text, encoding, newline="\r\n")
+            self.sh("coordctl setup prod --name prod x y z")
+            self.sh("coordd check prod/member-2/coordd.conf", "prod/member-2/coordd.conf: the settings are valid")
+        (self.folder / "prod/member-1/coordd.conf").write_bytes(b'wrong\r\nmembers="1 = x:7400, 2=y:7400,3=z:7400"\r\n')
+        self.sh("coordctl setup prod x w y", "...y:7400 has seat 2; keep the order...", "(exit 1)")
+
+
 class Security(hosts.Hosts):
     PAGE = "operate/security.md"
 

@@ -1,7 +1,8 @@
 /* setup.c - setup: writes the settings and certificates of each server of a cell. It needs no cell.
  *
  * DIR is a directory of `coordctl cert`. DIR/coordd.conf has the settings that all servers share.
- * It is written once, so the cell keeps its id and the operator's changes. */
+ * It is written once, so the cell keeps its id and the operator's changes. No file is written
+ * before the server's own parser has accepted the settings of every host. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <stdlib.h>
@@ -10,18 +11,17 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "libcoord/base/address.h"
+#include "coordd/settings/config_text.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
-#include "libcoord/encoding/encoding.h"
 #include "tools/cert/store.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 
-enum { HOSTS_MAX = 7, NAME_BYTES_MAX = 63, CELL_ID_BYTES = 16, FILE_BYTES_MAX = 64 * 1024 };
+enum { HOSTS_MAX = 7, NAME_BYTES_MAX = 63, CELL_ID_BYTES = 16 };
 
 #define FILE_NAME           "/coordd.conf"
 #define complain(code, ...) (text_message("setup: " __VA_ARGS__), (code))
@@ -36,7 +36,8 @@ struct plan {
     char addresses[HOSTS_MAX][ADDRESS_TARGET_BYTES_MAX];
     uint32_t count;
     char members[HOSTS_MAX * ADDRESS_TARGET_BYTES_MAX];
-    char *shared; /* owned; the text of DIR/coordd.conf */
+    char *shared;           /* owned; the text of DIR/coordd.conf */
+    char *texts[HOSTS_MAX]; /* owned; the settings of each host */
     struct cert_store store;
 };
 
@@ -64,25 +65,13 @@ static int add_host(struct plan *p, const char *text)
 
 /* ---- files ---- */
 
-/* *ret is NULL if the folder has no settings. */
+/* *ret stays NULL if the folder has no settings. The caller frees it, also after a failure. */
 static int read_settings(const char *folder, char **ret)
 {
-    char *path = memory_join(folder, FILE_NAME, ""), *bytes = check_malloc(FILE_BYTES_MAX);
-    FILE *file = fopen(path, "re");
-    const char *cause = file != NULL ? "it is unreadable or above 64 KiB" : strerror(errno);
-    bool is_absent = file == NULL && errno == ENOENT;
-    *ret = NULL;
-    if (file != NULL) {
-        size_t length = fread(bytes, 1, FILE_BYTES_MAX, file);
-        if (feof(file))
-            *ret = encoding_to_utf8(bytes, length, &length, &cause);
-        (void)fclose(file);
-    }
-    int code =
-        *ret != NULL || is_absent ? EXIT_DONE : complain(EXIT_REFUSED, "%s: %s", path, cause);
-    free(bytes);
+    char *path = memory_join(folder, FILE_NAME, ""), why[SETTINGS_WHY_BYTES];
+    enum err e = settings_read_text(path, ret, why);
     free(path);
-    return code;
+    return e == ERR_OK || e == ERR_NO_NODE ? EXIT_DONE : complain(EXIT_REFUSED, "%s", why);
 }
 
 static int write_settings(const char *folder, const char *text)
@@ -99,7 +88,7 @@ static int write_settings(const char *folder, const char *text)
     return code;
 }
 
-static int write_shared(struct plan *p, const char *name)
+static void draft_shared(struct plan *p, const char *name)
 {
     uint8_t id[CELL_ID_BYTES];
     char digits[2 * CELL_ID_BYTES + 1];
@@ -112,25 +101,56 @@ static int write_shared(struct plan *p, const char *name)
             "cell = %s\nname = %s\nfounding = never\ntls = require\ntls_dir = /etc/coord\n"
             "backup_dir = /var/backups/coord\nmetrics_listen = 0.0.0.0:7480\n",
             digits, name != NULL ? name : "local") > 0);
-    return write_settings(p->store.dir, p->shared);
 }
 
 /* A host's data and certificate belong to its seat, so a later run must keep the order. */
 static int check_seats(const struct plan *p, const char *earlier)
 {
-    const char *members = strstr(earlier, "\nmembers = ");
     if (p->shared == NULL)
         return complain(EXIT_REFUSED, "%s" FILE_NAME " with the cell's id is missing",
                         p->store.dir);
-    for (uint32_t i = 0; members != NULL && i < p->count; i++) {
-        const char *address = p->addresses[i];
-        for (const char *at = members; (at = strcasestr(at + 1, address)) != NULL;)
-            if (at[-1] == '=' && strchr(",\n", at[strlen(address)]) != NULL &&
-                at[-2] != (char)('1' + i))
-                return complain(EXIT_REFUSED, "%s has seat %c; keep the order of the hosts",
-                                address, at[-2]);
+    for (uint32_t i = 0; i < p->count; i++) {
+        uint32_t seat = config_text_seat_of(earlier, &p->hosts[i]);
+        if (seat != 0 && seat != i + 1)
+            return complain(EXIT_REFUSED, "%s has seat %u; keep the order of the hosts",
+                            p->addresses[i], seat);
     }
     return EXIT_DONE;
+}
+
+static int check_name(const struct plan *p, const char *name)
+{
+    char given[SETTING_TEXT_BYTES_MAX] = "local";
+    (void)settings_find_value(p->shared, "name", given);
+    if (name == NULL || strcmp(given, name) == 0)
+        return EXIT_DONE;
+    return complain(EXIT_REFUSED, "the cell in %s has another name; leave out --name",
+                    p->store.dir);
+}
+
+/* The shared text comes first, so that an error has the number of its line there. */
+static int draft_host(struct plan *p, uint32_t index)
+{
+    const struct address *host = &p->hosts[index];
+    char listen[32] = "", given[SETTING_TEXT_BYTES_MAX], why[SETTINGS_WHY_BYTES];
+    if (settings_find_value(p->shared, "members", given) ||
+        settings_find_value(p->shared, "seat", given))
+        return complain(EXIT_REFUSED,
+                        "%s" FILE_NAME ": remove `members` and `seat`; they follow from the hosts",
+                        p->store.dir);
+    /* Debian resolves a machine's own name to a loopback address. */
+    if (host->kind == ADDRESS_NAME && !address_is_loopback(host) &&
+        !settings_find_value(p->shared, "listen", given))
+        (void)snprintf(listen, sizeof listen, "listen = 0.0.0.0:%u\n", host->port);
+    CHECK(asprintf(&p->texts[index], "%s\nmembers = %s\nseat = %u\n%s", p->shared, p->members,
+                   index + 1, listen) > 0);
+    char *path = memory_join(p->store.dir, FILE_NAME, "");
+    enum err e = config_text_check(path, p->texts[index], why);
+    free(path);
+    return e == ERR_OK
+               ? EXIT_DONE
+               : complain(EXIT_REFUSED,
+                          "a server would refuse these settings, so nothing was changed: %s", why);
 }
 
 static int open_directory(struct plan *p, const char *dir, const char *name)
@@ -140,17 +160,18 @@ static int open_directory(struct plan *p, const char *dir, const char *name)
     if (p->store.byzantine)
         return complain(EXIT_REFUSED, "%s belongs to a Byzantine cell, which has no seats", dir);
     char *first = memory_join(dir, "/member-1", ""), *earlier = NULL;
-    char *line = memory_join("\nname = ", name != NULL ? name : "", "\n");
     int code = read_settings(dir, &p->shared);
     if (code == EXIT_DONE)
         code = read_settings(first, &earlier);
     if (code == EXIT_DONE && earlier != NULL)
         code = check_seats(p, earlier);
-    if (code == EXIT_DONE && p->shared == NULL)
-        code = write_shared(p, name);
-    else if (code == EXIT_DONE && name != NULL && strstr(p->shared, line) == NULL)
-        code = complain(EXIT_REFUSED, "the cell in %s has another name; leave out --name", dir);
-    free(line);
+    bool is_new = p->shared == NULL;
+    if (code == EXIT_DONE && is_new)
+        draft_shared(p, name);
+    for (uint32_t i = 0; code == EXIT_DONE && i < p->count; i++)
+        code = draft_host(p, i);
+    if (code == EXIT_DONE)
+        code = is_new ? write_settings(dir, p->shared) : check_name(p, name);
     free(earlier);
     free(first);
     return code;
@@ -174,21 +195,10 @@ static int issue(struct plan *p, const char *name, char folder[PATH_MAX])
 
 static int write_host(struct plan *p, uint32_t seat, char folder[PATH_MAX])
 {
-    const struct address *host = &p->hosts[seat - 1];
-    char name[32], listen[32] = "", *text;
+    char name[32];
     (void)snprintf(name, sizeof name, "member-%u", seat);
     int code = issue(p, name, folder);
-    if (code != EXIT_DONE)
-        return code;
-    /* Debian resolves a machine's own name to a loopback address. */
-    if (host->kind == ADDRESS_NAME && !address_is_loopback(host) &&
-        strstr(p->shared, "\nlisten") == NULL)
-        (void)snprintf(listen, sizeof listen, "listen = 0.0.0.0:%u\n", host->port);
-    CHECK(asprintf(&text, "%s\nmembers = %s\nseat = %u\n%s", p->shared, p->members, seat, listen) >
-          0);
-    code = write_settings(folder, text);
-    free(text);
-    return code;
+    return code == EXIT_DONE ? write_settings(folder, p->texts[seat - 1]) : code;
 }
 
 static void report(const struct arguments *a, const char *folder, const char *host,
@@ -239,6 +249,8 @@ static int set_up(struct cell *cell, const struct arguments *a)
     if (code == EXIT_DONE)
         code = write_folders(&p, a);
     cert_store_close(&p.store);
+    for (uint32_t i = 0; i < p.count; i++)
+        free(p.texts[i]);
     free(p.shared);
     return code;
 }
@@ -250,7 +262,8 @@ static const struct command rows[] = {
          "Creates a CA, DIR/admin, and DIR/member-N for the Nth host. The default port is 7400.\n"
          "Start the servers with these files, and run 'coordctl found' once.\n"
          "Run it again after you edit DIR/coordd.conf, or with more or other hosts. That\n"
-         "rewrites each member's settings, and keeps the cell's id and all certificates.\n",
+         "rewrites each member's settings, and keeps the cell's id and all certificates.\n"
+         "If a server would refuse the settings, it names the mistake and changes nothing.\n",
      .example = "setup prod a.example b.example c.example",
      .form = {.operands = "DIR HOST...",
               .operands_min = 2,

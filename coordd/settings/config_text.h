@@ -1,0 +1,14 @@
+/* config_text.h - the server's reading of a settings file, for `coordctl setup`, which writes such
+ * files on a machine without coordd. */
+#ifndef COORD_SETTINGS_CONFIG_TEXT_H
+#define COORD_SETTINGS_CONFIG_TEXT_H
+
+#include "coordd/daemon/settings.h"
+#include "libcoord/base/address.h"
+
+/* Whether `coordd serve --config` accepts a file with this text. `name` is for the error. */
+MUST_USE enum err config_text_check(const char *name, const char *text, char *why);
+/* The seat of this address in the text's `members`, or 0. Other lines may be wrong. */
+uint32_t config_text_seat_of(const char *text, const struct address *address);
+
+#endif
