@@ -45,6 +45,13 @@ static void refresh(struct claim *c, int64_t now_ns)
         c->led_until_ns = now_ns + ms_to_ns(WAS_LED_MS);
         r->copy = COPY_NONE;
     }
+    if (r->led && r->later != 0) {
+        LOG_WARNING(
+            "epoch", log_text("text", "backup_dir has backups of a later epoch than the cell's"),
+            log_number("later", r->later),
+            log_text("so", "move them away, or the cell waits when all its servers restart"));
+        r->later = 0;
+    }
     r->was_led = now_ns < c->led_until_ns;
 }
 
@@ -74,7 +81,8 @@ void claim_begin(struct claim *c)
         .id = list->epoch > CELL_EPOCH_FIRST ? list->origin : 0,
         .stance = own->report.stance == STANCE_WAITS ? STANCE_WAITS : STANCE_CLAIMS,
         .copy = loaded->copy,
-        .founded = loaded->epoch.founded};
+        .founded = loaded->epoch.founded,
+        .later = c->later_epoch};
     (void)snprintf(own->address, sizeof own->address, "%s",
                    c->is_misplaced ? seats->seats[seats->own].address : host_address(c->host));
     c->has_host = true;
@@ -184,9 +192,24 @@ static bool was_moved(const struct claim *c, const struct epoch_view *v)
            strcmp(c->epoch_poll.moved_to, host_address(c->host)) == 0;
 }
 
-/* Returns the remedy if the directory may not vote in any case, and sets c->text; else NULL. */
-static const char *find_obstacle(struct claim *c, const struct epoch_view *v)
+static const char *describe_later_epoch(struct claim *c, const struct epoch_poll_entry *holder)
 {
+    (void)snprintf(c->text, sizeof c->text,
+                   "vote withheld: backup_dir at %.70s has backups of the later epoch %" PRIu64
+                   ", so fencing tokens would fall; run `coordd recover --force` on one server",
+                   holder->address, holder->report.later);
+    if (holder->report.later > (uint64_t)clock_wall_ms() / 1000)
+        return "that epoch is ahead of this clock, so give recover --trust-clock, and that epoch "
+               "with --after";
+    return "check the mounts, and recover; only if that epoch has had no client, move its backups "
+           "away and restart the servers instead";
+}
+
+/* Returns the remedy if the directory may not vote in any case, and sets c->text; else NULL. */
+static const char *find_obstacle(struct claim *c, const struct epoch_view *v,
+                                 const struct epoch_poll_entry *heard[])
+{
+    uint32_t holder;
     c->text[0] = '\0';
     c->is_misplaced = c->is_misplaced && !was_moved(c, v);
     if (c->is_misplaced) {
@@ -203,6 +226,8 @@ static const char *find_obstacle(struct claim *c, const struct epoch_view *v)
                        v->reports->number);
         return "start the servers of that epoch; if they are lost, run `coordd recover --force`";
     }
+    if (epoch_is_superseded(v, &holder))
+        return describe_later_epoch(c, heard[holder]);
     if (claim_votes(c) || !epoch_may_be_rolled_back(v))
         return NULL;
     (void)snprintf(
@@ -297,7 +322,7 @@ static enum epoch_move decide(struct claim *c, int64_t now_ns)
     host_epoch_status(c->host)->rivals_count = rivals_count;
     if (epoch_is_overtaken(&v, c->epoch_poll.origin.follows))
         host_mark_epoch(c->host, MARK_OVERTAKEN);
-    const char *remedy = find_obstacle(c, &v);
+    const char *remedy = find_obstacle(c, &v, heard);
     if (remedy != NULL || reports->stance == STANCE_STOPPED)
         reports->stance = remedy != NULL ? STANCE_STOPPED : STANCE_WAITS;
     ask(c, now_ns);

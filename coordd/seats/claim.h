@@ -11,6 +11,7 @@ struct claim {
     struct host *host;                 /* borrowed */
     const struct serve_config *config; /* borrowed */
     bool is_misplaced;                 /* see seat_is_misplaced */
+    uint64_t later_epoch;              /* see later_epoch_find; taken by claim_begin */
 
     struct epoch_poll epoch_poll;
     bool has_host; /* it is loaded, and no other thread uses it */

@@ -38,6 +38,7 @@ void epoch_poll_describe(struct epoch_poll *c, Coord__V1__EpochReport *ret)
     ret->served = r->served;
     ret->led = r->led;
     ret->was_led = r->was_led;
+    ret->later = r->later;
 }
 
 void epoch_poll_describe_origin(struct epoch_poll *c, Coord__V1__SeatReport *ret)
@@ -92,7 +93,8 @@ void epoch_poll_hear(struct epoch_poll *c, const Coord__V1__EpochReport *m)
                                    .founded = m->founded,
                                    .served = m->served,
                                    .led = m->led,
-                                   .was_led = m->was_led};
+                                   .was_led = m->was_led,
+                                   .later = m->later};
     keep(c,
          (struct epoch_poll_entry){r, .incarnation = m->incarnation, .run = m->run,
                                    .sequence = m->sequence},

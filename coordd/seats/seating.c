@@ -20,6 +20,7 @@
 #include "coordd/seats/claim.h"
 #include "coordd/seats/directory.h"
 #include "coordd/seats/health.h"
+#include "coordd/seats/later_epoch.h"
 #include "coordd/seats/order.h"
 #include "coordd/seats/pass.h"
 #include "coordd/seats/review.h"
@@ -81,6 +82,7 @@ struct seating {
     struct founding founding;
     struct review review;
     struct cell_member self; /* as it was loaded */
+    uint64_t later_epoch;
     bool has_new_settings, is_misplaced;
     bool is_wanted, is_filled; /* the directory: by `coordd recover`; with a member, and unlocked */
     bool is_lent;
@@ -164,6 +166,17 @@ static int load_member(struct seating *m)
     return status;
 }
 
+/* For a directory that this process has neither written nor served. A memory cell waits for no
+ * operator. */
+static int load_unknown_member(struct seating *m)
+{
+    int status = load_member(m);
+    if (m->is_loaded && !m->config.seating.in_memory && !host_identity(m->host)->byzantine)
+        m->later_epoch = later_epoch_find(&m->config.backup, host_identity(m->host)->cell,
+                                          host_members(m->host)->epoch);
+    return status;
+}
+
 static bool is_filled(const struct seating *m)
 {
     return seat_directory_has_member(&m->config) && !cell_is_locked(m->config.dir);
@@ -183,6 +196,7 @@ static void unload(struct seating *m)
 {
     host_close(m->host);
     m->is_loaded = false;
+    m->later_epoch = 0;
 }
 
 /* A replica that has run cannot be opened again. */
@@ -225,7 +239,7 @@ int seating_load(struct seating *m, bool *ret_empty)
     if (has_seats(m))
         stage_resume(m->config.dir);
     bool has_member = !has_seats(m) || seat_directory_has_member(&m->config);
-    int status = has_member ? load_member(m) : COORDD_EXIT_OK;
+    int status = has_member ? load_unknown_member(m) : COORDD_EXIT_OK;
     if (!has_member || (status == COORDD_EXIT_REMOVED && m->config.seating.in_memory))
         status = clear(m);
     *ret_empty = !m->is_loaded;
@@ -347,6 +361,7 @@ static void become_member(struct seating *m)
     seat_directory_warn_if_on_disk(&m->config);
     pause_for(m, LOOK_MS);
     m->claim.is_misplaced = m->is_misplaced;
+    m->claim.later_epoch = m->later_epoch;
     claim_begin(&m->claim);
 }
 
@@ -570,21 +585,23 @@ static void wait_for_operator(struct seating *m)
     const struct serve_config *c = &m->config;
     char so[2 * TEXT_BYTES];
     if (m->seat.founding == FOUNDING_BACKUP) {
-        postpone_founding(
-            m, "all seats are empty, none has a backup, and founding = backup",
-            "copy a scheduled backup to a seat's backup_dir, or run `coordctl found`");
+        postpone_founding(m, "all seats are empty, none has a backup, and founding = backup",
+                          "check the mounts; then copy a scheduled backup to a seat's backup_dir, "
+                          "or run `coordctl found`");
         return;
     }
     bool has_tls = c->tls.mode != TLS_OFF, has_file = c->file[0] != '\0';
-    (void)snprintf(so, sizeof so,
-                   "run `coordctl found`; or on one seat only, run `coordd restore --first --dir "
-                   "%.256s --seat %u --address %s%s%.256s "
-                   "FILE`, with --after EPOCH for --first if an epoch began after the backup",
-                   c->dir, c->seat, c->seating.seats[c->seating.own].address,
-                   has_file  ? " --config "
-                   : has_tls ? " --old-stopped"
-                             : "",
-                   c->file);
+    (void)snprintf(
+        so, sizeof so,
+        "if the cell has served before, first check that its data volumes are mounted. "
+        "Otherwise run `coordctl found`; or on one seat only, run `coordd restore --first --dir "
+        "%.256s --seat %u --address %s%s%.256s "
+        "FILE`, with --after EPOCH for --first if an epoch began after the backup",
+        c->dir, c->seat, c->seating.seats[c->seating.own].address,
+        has_file  ? " --config "
+        : has_tls ? " --old-stopped"
+                  : "",
+        c->file);
     postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 
@@ -686,7 +703,7 @@ static void take_settings(struct seating *m)
 
 static void end_review(struct seating *m)
 {
-    int (*next)(struct seating * m) = m->is_filled ? load_member : m->next_task;
+    int (*next)(struct seating * m) = m->is_filled ? load_unknown_member : m->next_task;
     m->next_task = NULL;
     m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
     m->claim.is_misplaced = m->is_misplaced = m->is_misplaced && m->claim.is_misplaced;

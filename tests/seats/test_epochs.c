@@ -129,6 +129,28 @@ static void test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_re
     CU_ASSERT_FALSE(epoch_is_overtaken(&v, 1));
 }
 
+static void test_epochs__backups_of_a_later_epoch_hold_up_only_a_cell_without_a_leader(void)
+{
+    struct epoch_report r = {5, 7, STANCE_CLAIMS, .voters_count = 3, .is_voter = true};
+    struct epoch_report all[] = {r, r, r};
+    const struct epoch_view v = {all, 3, true, false};
+    uint32_t holder = 9;
+
+    CU_ASSERT_FALSE(epoch_is_superseded(&v, &holder));
+    all[2].later = 8;
+    CU_ASSERT(epoch_is_superseded(&v, &holder) && holder == 2);
+    all[2].number = 4; /* this epoch may be the later one that it means */
+    CU_ASSERT_FALSE(epoch_is_superseded(&v, &holder));
+    all[0].later = 8;
+    all[2].was_led = true;
+    CU_ASSERT(epoch_is_superseded(&v, &holder) && holder == 0);
+    all[1].was_led = true;
+    CU_ASSERT_FALSE(epoch_is_superseded(&v, &holder));
+    all[1].was_led = false;
+    all[0].stance = STANCE_VOTES;
+    CU_ASSERT_FALSE(epoch_is_superseded(&v, &holder));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -140,6 +162,7 @@ int main(int argc, char **argv)
         TEST(test_epochs__both_sides_follow_the_table),
         TEST(test_epochs__copies_of_running_servers_need_a_witness),
         TEST(test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_replace),
+        TEST(test_epochs__backups_of_a_later_epoch_hold_up_only_a_cell_without_a_leader),
     };
     return run_suite("epochs", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

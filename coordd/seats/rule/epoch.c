@@ -143,3 +143,17 @@ bool epoch_may_be_rolled_back(const struct epoch_view *v)
     return own->copy == COPY_OF_RUNNING && 2 * stopped <= own->voters_count &&
            (own->voters_count > 1 || v->has_seat);
 }
+
+bool epoch_is_superseded(const struct epoch_view *v, uint32_t *ret_index)
+{
+    const struct epoch_report *own = v->reports;
+    uint32_t latest = 0;
+
+    for (uint32_t i = 1; i < v->count; i++)
+        if (epoch_is_same(&v->reports[i], own) && v->reports[i].later > v->reports[latest].later)
+            latest = i;
+    if (v->reports[latest].later == 0 || own->stance == STANCE_VOTES || party_of(v, own).was_led)
+        return false;
+    *ret_index = latest;
+    return true;
+}

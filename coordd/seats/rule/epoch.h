@@ -40,6 +40,7 @@ struct epoch_report {
     bool founded; /* by empty seats, and not by an operator's restore or recovery */
     bool served;
     bool led, was_led; /* it has a leader; it has one, or had one seconds ago */
+    uint64_t later; /* a later epoch that its backup_dir names, until it has had a leader; or 0 */
 };
 
 struct epoch_view {
@@ -69,5 +70,9 @@ bool epoch_is_overtaken(const struct epoch_view *v, uint64_t follows);
 bool epoch_shows_to_unaware(const struct epoch_report *own);
 /* Whether a file backup may have taken all directories back in time, so that none can tell. */
 bool epoch_may_be_rolled_back(const struct epoch_view *v);
+/* Whether backups show that a later epoch has issued higher tokens, so that this server may not
+ * begin to vote. That is never so while it votes, or while its epoch has a leader. *ret_index is
+ * the report that names the latest one. */
+bool epoch_is_superseded(const struct epoch_view *v, uint32_t *ret_index);
 
 #endif

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""What the files in backup_dir tell seats that start, or that found their cell."""
+
+import os
+import pathlib
+import shutil
+import unittest
+
+from support import cell
+from support.memory_cell import DiskCell, says, token
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.cell = c = DiskCell(3, options=("--wait", "2s", "--backup-every", "1s"))
+        self.addCleanup(c.close)
+        self.folders = [pathlib.Path(c.top, f"backups-{s.id}") for s in c.servers]
+        c.own_options = {s.id: ("--backup-dir", str(folder)) for s, folder in zip(c.servers, self.folders)}
+        c.configure(founding="never")
+
+    def found(self, *words):
+        c = self.cell
+        c.boot(*c.servers)
+        return c.ok("--deadline", "60s", "found", "--no-wait", *words)
+
+    def wait_for_backups(self):
+        """Until each seat has one with everything so far."""
+        for _ in range(2):
+            before = [set(folder.glob("*.backup")) for folder in self.folders]
+            cell.until(lambda: all(set(folder.glob("*.backup")) - old for folder, old in zip(self.folders, before)),
+                       cell.READY_S, "each seat has made a backup")
+
+
+class LaterEpoch(Case):
+    def test_old_volumes_wait_for_a_recovery(self):
+        c = self.cell
+        self.found()
+        c.ok("put", "/data", "old")
+        c.wait_agree()
+        c.kill_all()
+        for server in c.servers:
+            os.rename(server.directory, server.directory + ".volume")
+        c.boot(*c.servers)
+        says(c.server(1), "check that its data volumes are mounted")
+        c.ok("--deadline", "60s", "found", "--no-wait")
+        before = token(c)
+        self.wait_for_backups()
+        c.power_off(*c.servers)
+        for folder in self.folders[:2]:  # the third seat tells these
+            shutil.rmtree(folder)
+        for server in reversed(c.servers):
+            os.rename(server.directory + ".volume", server.directory)
+            c.boot(server)
+            says(server, f"backup_dir at {c.server(3).address} has backups of the later epoch")
+        self.assertIn("coordd recover --force", c.ctl("--deadline", "2s", "doctor").stdout)
+        self.assertFalse(any(server.has_started() for server in c.servers))
+        done = c.begin_epoch(c.server(1), "recover", "--force", "--no-wait")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertGreater(token(c), before)
+        self.assertEqual(c.ok("get", "/data"), "old\n")
+
+    def test_a_file_does_not_stop_a_cell_that_has_a_leader(self):
+        c = self.cell
+        self.found()
+        epoch = c.json("status")["epoch"]
+        strays = [folder / f"{c.name}-{c.cell_id}-m1-e{epoch + 1}-20300101T000000Z.backup" for folder in self.folders]
+        for stray in strays:
+            stray.parent.mkdir(exist_ok=True)
+            stray.touch()
+        for server in c.servers:
+            c.ok("--deadline", "60s", "ready")
+            server.stop()
+            c.boot(server)
+            says(server, "move them away")
+        self.assertEqual(c.wait_seated(), {1: 1, 2: 2, 3: 3})
+        c.kill_all()
+        for stray in strays:
+            stray.rename(stray.with_name(stray.name.replace(c.cell_id, "f" * 32)))
+        c.start()
+        self.assertEqual(c.json("status")["epoch"], epoch)
+
+
+if __name__ == "__main__":
+    cell.main()
