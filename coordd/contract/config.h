@@ -17,11 +17,20 @@ struct backup_status {
 
 enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 }; /* further ones are left out */
 
+/* The fields of coord.v1.Founding. Longer texts are cut. */
+struct founding_status {
+    bool is_known; /* this process has founded the epoch */
+    bool has_access_lists;
+    uint64_t backup_time_ms, backup_bytes, nodes_count;
+    char backup_file[2 * TRANSPORT_WARNING_BYTES], warning[2 * TRANSPORT_WARNING_BYTES];
+};
+
 /* What the server has found out by asking the others (coordd/seats). */
 struct epoch_status {
     int64_t waits_until_ns; /* no client is served before: a rival's leases may last so long */
     uint32_t rivals_count;  /* servers of other epochs that answer */
     char epoch_warning[TRANSPORT_WARNING_BYTES], seats_warning[TRANSPORT_WARNING_BYTES]; /* or "" */
+    struct founding_status founding;
 };
 
 /* The fields of coord.v1.Vitals. */

@@ -2,10 +2,12 @@
 #define _GNU_SOURCE
 #include "coordd/seats/directory.h"
 
+#include <inttypes.h>
 #include <linux/magic.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 
 #include "coordd/admin/cell_files.h"
@@ -17,7 +19,7 @@
 #include "coordd/os/log.h"
 #include "coordd/os/say.h"
 #include "coordd/seats/build_date.h"
-#include "coordd/seats/newest_backup.h"
+#include "coordd/state/acl.h"
 #include "coordd/storage/joining.h"
 #include "coordd/storage/memory_mark.h"
 
@@ -144,7 +146,34 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 
 /* ---- founding ---- */
 
-static void announce(const struct new_epoch *n, const struct newest_backup *b)
+/* Before the new epoch changes the state. */
+static void describe_source(const struct newest_backup *b, struct founding *f)
+{
+    struct founding_status *s = &f->status;
+    struct stat about;
+    *s = (struct founding_status){.is_known = true};
+    if (b->file == NULL)
+        return;
+    (void)snprintf(s->backup_file, sizeof s->backup_file, "%.*s", (int)sizeof s->backup_file - 1,
+                   b->path);
+    s->backup_time_ms = backup_file_info(b->file)->time_ms;
+    s->backup_bytes = stat(b->path, &about) == 0 ? (uint64_t)about.st_size : 0;
+    s->nodes_count = state_nodes_count(b->state);
+    s->has_access_lists = acl_any(b->state);
+    const struct fullest_backup *other =
+        newest_backup_hides(b, &b->fullest) ? &b->fullest : &f->of_others;
+    if (newest_backup_hides(b, other))
+        (void)snprintf(s->warning, sizeof s->warning,
+                       "seat %u has a backup of an earlier epoch with more data: %s has %" PRIu64
+                       " records, and the one that was used has %" PRIu64
+                       ". If you want that data, stop the servers, empty their directories, and "
+                       "run `coordd restore --after EPOCH` with that file on one seat",
+                       other->seat, other->name, other->records_count,
+                       backup_file_info(b->file)->records_count);
+}
+
+static void announce(const struct new_epoch *n, const struct newest_backup *b,
+                     const struct founding_status *s)
 {
     bool has_backup = b->file != NULL;
     LOG_WARNING(
@@ -155,6 +184,8 @@ static void announce(const struct new_epoch *n, const struct newest_backup *b)
         log_number("nodes", state_nodes_count(n->salvage.state)), log_number("wait_ms", n->wait_ms),
         log_text("lost", has_backup ? "all writes after the backup, and all sessions and locks"
                                     : "all earlier nodes, access lists, sessions and locks"));
+    if (s->warning[0] != '\0')
+        LOG_WARNING("founded", log_text("text", s->warning));
     LOG_WARNING("founded",
                 log_text("not_promised",
                          "that writes outlive the data of a majority of the seats; that fencing "
@@ -199,6 +230,7 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
                           .seat = config->seat,
                           .seats_count = config->seating.seats_count};
     enum store_result result = STORE_OK;
+    describe_source(b, f);
     memcpy(terms.dir, config->dir, sizeof terms.dir);
     memcpy(n.seats, config->seating.seats, sizeof config->seating.seats);
     const char *unusable =
@@ -216,7 +248,7 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
         f->done = result == STORE_OK;
     }
     if (f->done)
-        announce(&n, b);
+        announce(&n, b, &f->status);
     salvage_release(&n.salvage);
     return conclude(result, n.why);
 }
@@ -233,6 +265,7 @@ int seat_directory_found(const struct serve_config *config, const struct store_o
     if (!f->only_reads && !seat_backup_is_newer(f->backup, newest_backup_rank(&b)))
         status = begin_epoch(config, storage, &b, f);
     f->backup = newest_backup_rank(&b);
+    f->fullest = b.fullest;
     newest_backup_release(&b);
     return status;
 }

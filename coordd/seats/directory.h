@@ -3,7 +3,7 @@
 #ifndef COORD_SEATS_DIRECTORY_H
 #define COORD_SEATS_DIRECTORY_H
 
-#include "coordd/settings/config.h"
+#include "coordd/seats/newest_backup.h"
 #include "coordd/storage/epoch_file.h"
 
 /* The cell's id and name, from the settings. */
@@ -24,8 +24,10 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 struct founding {
     struct seat_backup backup; /* as reported; set to the newest backup */
     bool only_reads, skips_wait;
-    bool done;                    /* else the backup has changed, or see `why` */
-    char why[SETTINGS_WHY_BYTES]; /* "", or an obstacle that may pass */
+    struct fullest_backup fullest, of_others; /* set to this seat's; as the other seats report */
+    struct founding_status status;            /* once it is done */
+    bool done;                                /* else the backup has changed, or see `why` */
+    char why[SETTINGS_WHY_BYTES];             /* "", or an obstacle that may pass */
 };
 /* Writes the first voter of a new epoch. */
 int seat_directory_found(const struct serve_config *config, const struct store_options *storage,

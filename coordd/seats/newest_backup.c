@@ -15,6 +15,8 @@
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 
+enum { FULLEST_EPOCHS_MAX = 4 }; /* the backups of earlier epochs are never deleted */
+
 struct candidate {
     struct backup_name parts;
     struct seat_backup holds; /* zero until the file has been opened */
@@ -103,6 +105,37 @@ static void choose(const struct serve_config *config, const struct candidates *a
     }
 }
 
+/* One file stands for its epoch. A damaged one is left out, since nothing is founded from it. */
+static void find_fullest(const struct serve_config *config, const struct candidates *all,
+                         struct fullest_backup *ret)
+{
+    const struct candidate *end = all->list + all->count, *next = all->list;
+    for (int epochs = 0; next < end && epochs < FULLEST_EPOCHS_MAX; epochs++) {
+        const struct candidate *last = next;
+        char path[sizeof config->backup.dir + sizeof last->name], why[BACKUP_WHY_BYTES];
+        struct backup_file *file;
+        for (; next < end && next->parts.epoch == last->parts.epoch; next++)
+            last = next->parts.time_ms > last->parts.time_ms ? next : last;
+        (void)snprintf(path, sizeof path, "%s/%s", config->backup.dir, last->name);
+        if (backup_file_open(path, &file, why, sizeof why) != STORE_OK)
+            continue;
+        const struct backup_info *info = backup_file_info(file);
+        if (info->records_count > ret->records_count) {
+            *ret = (struct fullest_backup){"", info->epoch, info->records_count, config->seat};
+            (void)snprintf(ret->name, sizeof ret->name, "%s", last->name);
+        }
+        backup_file_close(file);
+    }
+}
+
+bool newest_backup_hides(const struct newest_backup *b, const struct fullest_backup *other)
+{
+    if (b->file == NULL || other->epoch >= backup_file_info(b->file)->epoch)
+        return false;
+    uint64_t count = backup_file_info(b->file)->records_count;
+    return other->records_count > (state_nodes_count(b->state) <= 1 ? count : 2 * count);
+}
+
 bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret, char *why)
 {
     struct candidates all = {0};
@@ -113,6 +146,8 @@ bool newest_backup_load(const struct serve_config *config, struct newest_backup 
                        config->backup.dir, strerror(errno));
     else if (all.count > 0)
         choose(config, &all, ret);
+    if (ret->file != NULL)
+        find_fullest(config, &all, &ret->fullest);
     if (listed && all.count > 0 && ret->file == NULL)
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "no backup in %.300s is usable; move them away to found the cell without "

@@ -2,14 +2,24 @@
 #ifndef COORD_SEATS_NEWEST_BACKUP_H
 #define COORD_SEATS_NEWEST_BACKUP_H
 
+#include <linux/limits.h>
+
 #include "coordd/host/backup/backup_folder.h"
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
+
+/* Of the last backups of a few epochs, the one with most records. All zero: there is none. */
+struct fullest_backup {
+    char name[NAME_MAX + 1];
+    uint64_t epoch, records_count;
+    uint32_t seat; /* that has it */
+};
 
 struct newest_backup {
     struct backup_file *file; /* owned; NULL: there is none */
     struct state *state;      /* owned */
     char path[BACKUP_PATH_BYTES];
+    struct fullest_backup fullest; /* of the folder */
 };
 
 /* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Damaged ones
@@ -18,6 +28,9 @@ struct newest_backup {
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
 struct seat_backup newest_backup_rank(const struct newest_backup *b);
+/* Whether `b` seems to come from an epoch that began empty by mistake, while `other` has the data.
+ */
+bool newest_backup_hides(const struct newest_backup *b, const struct fullest_backup *other);
 void newest_backup_release(struct newest_backup *b);
 
 #endif

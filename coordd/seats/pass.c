@@ -63,7 +63,8 @@ static void end_call(struct pass_seat *s, const struct unary_result *result)
 
 /* ---- reports ---- */
 
-void pass_fill_report(const struct pass *p, const struct seat_report *own, Coord__V1__SeatReport *m)
+void pass_fill_report(const struct pass *p, const struct seat_report *own,
+                      const struct fullest_backup *fullest, Coord__V1__SeatReport *m)
 {
     m->phase = own->phase;
     m->incarnation = own->incarnation;
@@ -75,6 +76,18 @@ void pass_fill_report(const struct pass *p, const struct seat_report *own, Coord
     m->leads = own->leads;
     m->order = own->order;
     m->wall_ms = (uint64_t)clock_wall_ms();
+    m->fullest_name = (char *)(uintptr_t)fullest->name;
+    m->fullest_epoch = fullest->epoch;
+    m->fullest_records = fullest->records_count;
+}
+
+struct fullest_backup pass_fullest_backup(const struct pass *p)
+{
+    const struct pass_seat *best = p->seats;
+    for (const struct pass_seat *s = p->seats; s < p->seats + SEATS_MAX; s++)
+        if (s->fullest.records_count > best->fullest.records_count)
+            best = s;
+    return best->fullest;
 }
 
 static void take_report(struct pass *p, uint32_t index, struct slice bytes)
@@ -101,6 +114,9 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
         p->seats[index].founded = m->standing != NULL && m->standing->founded;
         p->seats[index].served = m->standing == NULL || m->standing->served;
         p->seats[index].wait_ms = m->wait_ms;
+        struct fullest_backup *fullest = &p->seats[index].fullest;
+        *fullest = (struct fullest_backup){"", m->fullest_epoch, m->fullest_records, m->seat};
+        (void)snprintf(fullest->name, sizeof fullest->name, "%s", m->fullest_name);
         if (m->standing != NULL)
             epoch_poll_hear(p->epoch_poll, m->standing);
         resolver_confirm(p->seats[index].resolver); /* not if two seats have swapped addresses */

@@ -6,7 +6,7 @@
 #include "coordd/net/resolver.h"
 #include "coordd/rpc/unary.h"
 #include "coordd/seats/epoch_poll.h"
-#include "coordd/settings/config.h"
+#include "coordd/seats/newest_backup.h"
 #include "coordd/storage/epoch_file.h"
 
 enum { PASS_WHY_BYTES = 160 }; /* a longer reason is cut */
@@ -16,6 +16,7 @@ struct pass_seat {
     struct unary *call;        /* owned; NULL: none is under way */
     bool founded, served;      /* its epoch */
     uint32_t wait_ms;
+    struct fullest_backup fullest;
     char why[PASS_WHY_BYTES]; /* it was silent */
 };
 
@@ -30,8 +31,11 @@ struct pass {
 void pass_init(struct pass *p, const struct serve_config *config, struct epoch_poll *epoch_poll);
 /* Also cancels the calls. Accepts a zeroed one. */
 void pass_release(struct pass *p);
+/* *m borrows from `fullest`. */
 void pass_fill_report(const struct pass *p, const struct seat_report *own,
-                      Coord__V1__SeatReport *m);
+                      const struct fullest_backup *fullest, Coord__V1__SeatReport *m);
+/* The fullest backup that any seat has reported. */
+struct fullest_backup pass_fullest_backup(const struct pass *p);
 
 void pass_begin(struct pass *p);
 /* True once `reports` is complete. */

@@ -63,6 +63,7 @@ struct seating {
     struct pass pass;
     struct order order;
     struct claim claim;
+    struct fullest_backup fullest; /* of this seat, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     bool is_called;               /* an empty server has asked since the last pass began */
     bool has_asked_as_leader;
@@ -334,6 +335,7 @@ static void report_as_member(struct seating *m)
     const struct cell_config *list = host_members(m->host);
     const struct cell_member *self = cell_find(list, own->self);
     m->order = (struct order){0};
+    m->fullest = (struct fullest_backup){0};
     m->seat.own = (struct seat_report){
         .phase = self != NULL && self->role == MEMBER_LEARNER ? SEAT_LEARNER : SEAT_VOTER,
         .incarnation = own->incarnation,
@@ -406,7 +408,7 @@ static bool put_report(void *context, const struct unary_request *request, struc
     if (has_seats(m) && m->activity != ENDED) {
         (void)look(m);
         m->seat.own.order = order_in_force(&m->order);
-        pass_fill_report(&m->pass, &m->seat.own, &answer);
+        pass_fill_report(&m->pass, &m->seat.own, &m->fullest, &answer);
     }
     put_message(&answer.base, bytes);
     return true;
@@ -549,6 +551,7 @@ static void begin_founding(struct seating *m, bool only_reads)
 {
     m->founding = (struct founding){.backup = m->seat.own.backup,
                                     .only_reads = only_reads,
+                                    .of_others = pass_fullest_backup(&m->pass),
                                     .skips_wait = seat_order_of(&m->seat, m->pass.reports) ==
                                                   ORDER_FOUND_WITHOUT_WAIT};
     begin_task(m, found);
@@ -728,12 +731,15 @@ static void end_task(struct seating *m)
         end_review(m);
     } else if (m->is_loaded) {
         become_member(m);
+        if (m->task == found)
+            host_epoch_status(m->host)->founding = m->founding.status;
     } else if (m->task != found) {
         pause_for(m, LOOK_MS);
     } else {
         m->reread_ns = clock_now_ns() + ms_to_ns(REREAD_MS);
         m->seat.own.phase = SEAT_EMPTY;
         m->seat.own.backup = m->founding.backup;
+        m->fullest = m->founding.fullest;
         if (m->founding.why[0] != '\0')
             wait_because(m, m->founding.why, "the cell is not founded until that is corrected");
         pause_for(m, m->founding.why[0] != '\0' ? OBSTACLE_MS : 0);

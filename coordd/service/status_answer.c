@@ -142,6 +142,17 @@ static void describe_transport(const struct transport_status *t, Coord__V1__Memb
     member->n_tls_warnings = t->warnings_count;
 }
 
+static void describe_founding(const struct founding_status *f, Coord__V1__Founding *founding)
+{
+    coord__v1__founding__init(founding);
+    founding->backup_file = (char *)(uintptr_t)f->backup_file;
+    founding->backup_time_ms = f->backup_time_ms;
+    founding->backup_bytes = f->backup_bytes;
+    founding->nodes_count = f->nodes_count;
+    founding->has_access_lists = f->has_access_lists;
+    founding->warning = (char *)(uintptr_t)f->warning;
+}
+
 static void describe_machine(const struct service *sv, Coord__V1__Vitals *vitals)
 {
     const struct transport_status *t = sv->config->transport;
@@ -182,6 +193,7 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
                         Coord__V1__Activity *activity)
 {
     Coord__V1__Vitals vitals;
+    Coord__V1__Founding founding;
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
     const struct cell_config *list = status_members(sv);
@@ -229,6 +241,8 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
         describe_transport(sv->config->transport, &member, warnings);
     if (sv->config->transport != NULL && sv->config->transport->machine != NULL)
         describe_machine(sv, member.vitals = &vitals);
+    if (sv->config->transport != NULL && sv->config->transport->epoch.founding.is_known)
+        describe_founding(&sv->config->transport->epoch.founding, member.founding = &founding);
     if (sv->link_host != NULL)
         member.byzantine = sv->link_host->status(sv->link_host->context);
     member.activity = activity;

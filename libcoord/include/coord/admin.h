@@ -113,6 +113,15 @@ typedef struct coord_member {
     char *unreached;   /* why it did not answer; "" if it did, or was not asked */
     bool crowded;      /* unapplied-log limit reached: accepts no entries until a snapshot */
 } coord_member;
+/* What empty seats have founded their cell from. Since 0.6. */
+typedef struct coord_founding {
+    uint32_t seat;           /* of the founder */
+    bool has_access_lists;   /* in the backup */
+    char *backup_file;       /* on the founder's machine; "" if no seat had a backup */
+    uint64_t backup_time_ms; /* Unix time */
+    uint64_t backup_bytes, nodes_count;
+    char *warning; /* a backup with much more data was passed over; or "" */
+} coord_founding;
 typedef struct coord_status {
     char cell[33];
     char *cell_name;
@@ -142,6 +151,8 @@ typedef struct coord_status {
     uint32_t *warning_members; /* for each warning: the member that it is about, or 0 */
     const char *
         *warning_remedies; /* for each: its last part, behind "; ", or NULL if it has none */
+    /* Since 0.6. NULL unless the process that founded this epoch has answered. */
+    coord_founding *founding;
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */
@@ -170,7 +181,8 @@ COORD_API COORD_MUST_USE coord_error coord_cells(coord_client *client, int64_t d
 COORD_API void coord_cell_listing_free(coord_cell_listing *listing);
 
 /* Founds the cell of seats that are all empty, and returns when all vote. Open @client with
- * COORD_CLIENT_NO_WAIT. The seats use their newest scheduled backup, if they have one. @no_wait
+ * COORD_CLIENT_NO_WAIT. The seats use their newest scheduled backup, if they have one;
+ * coord_status_get then names it. @no_wait
  * states that no client of an earlier founding holds a lock, so the cell serves at once.
  * Returns COORD_ERR_NODE_EXISTS, and changes nothing, if the cell exists; COORD_ERR_PERMISSION
  * without an operator's certificate; COORD_ERR_UNAVAILABLE if a seat is missing until @deadline_ms;

@@ -85,6 +85,22 @@ static void note_vitals(const struct survey *survey, const Coord__V1__MemberStat
     listed->clock_skew_ppm = v->clock_skew_ppm;
 }
 
+static void note_founding(coord_status *s, const Coord__V1__MemberStatus *from)
+{
+    const coord_member_info *listed = member_list_find(s->list, from->id);
+    const Coord__V1__Founding *f = from->founding;
+    if (f == NULL || listed == NULL || s->founding != NULL)
+        return;
+    s->founding = check_malloc(sizeof *s->founding);
+    *s->founding = (coord_founding){.seat = listed->seat,
+                                    .has_access_lists = f->has_access_lists,
+                                    .backup_file = check_strdup(f->backup_file),
+                                    .backup_time_ms = f->backup_time_ms,
+                                    .backup_bytes = f->backup_bytes,
+                                    .nodes_count = f->nodes_count,
+                                    .warning = check_strdup(f->warning)};
+}
+
 static void note_member(struct survey *survey, const Coord__V1__MemberStatus *from)
 {
     coord_status *s = survey->status;
@@ -94,6 +110,7 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
     bool leads = member_leads(from) && rank_raise(&survey->leader_rank, from);
     member_list_note(&s->list, from, leads);
     note_vitals(survey, from);
+    note_founding(s, from);
     coord_member *m = member_of(s, from->id);
     set_text(&m->address, from->address);
     set_text(&m->role, from->role);
@@ -153,6 +170,11 @@ static void status_release(coord_status *s)
         member_release(&s->members[i]);
     for (size_t i = 0; i < s->warnings_count; i++)
         free(s->warnings[i]);
+    if (s->founding != NULL) {
+        free(s->founding->backup_file);
+        free(s->founding->warning);
+    }
+    free(s->founding);
     coord_member_list_free(s->list);
     free(s->members);
     free(s->warnings);

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """What the files in backup_dir tell seats that start, or that found their cell."""
 
+import json
 import os
 import pathlib
 import shutil
+import time
 import unittest
 
 from support import cell
@@ -29,6 +31,34 @@ class Case(unittest.TestCase):
             before = [set(folder.glob("*.backup")) for folder in self.folders]
             cell.until(lambda: all(set(folder.glob("*.backup")) - old for folder, old in zip(self.folders, before)),
                        cell.READY_S, "each seat has made a backup")
+
+
+class Founding(Case):
+    def test_found_names_its_source_and_warns_of_the_data_that_an_empty_epoch_hides(self):
+        c, offsite = self.cell, pathlib.Path(self.cell.top, "offsite")
+        self.assertIn("no seat had a backup: the cell is empty, and open to everybody", self.found())
+        c.ok("put", "/data", "precious")
+        self.wait_for_backups()
+        c.power_off(*c.servers)
+        backup = json.loads(self.found("--json"))["backup"]
+        file = pathlib.Path(backup["file"])
+        self.assertEqual((file.parent, file.stat().st_size, backup["nodes_count"]),
+                         (self.folders[backup["seat"] - 1], backup["bytes"], 2))
+        self.assertIn(time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(backup["time_ms"] // 1000)), file.name)
+        self.assertEqual(c.ok("get", "/data"), "precious\n")
+
+        c.power_off(*c.servers)
+        file.parent.rename(offsite)
+        for folder in self.folders:
+            shutil.rmtree(folder, ignore_errors=True)
+        self.assertIn("the cell is empty", self.found())
+        self.wait_for_backups()
+        c.power_off(*c.servers)
+        shutil.rmtree(self.folders[2])
+        offsite.rename(self.folders[2])
+        said = self.found()
+        self.assertRegex(said, r"restored the backup \S+\.backup of seat [12]: made at \S+, \d+ bytes, 1 node\n.*no access list")
+        self.assertIn("warning: seat 3 has a backup of an earlier epoch with more data", said)
 
 
 class LaterEpoch(Case):
