@@ -7,6 +7,7 @@
 
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/host_inner.h"
+#include "coordd/host/host_watch.h"
 #include "coordd/host/security.h"
 #include "coordd/host/state_limit.h"
 #include "libcoord/base/check.h"
@@ -78,11 +79,27 @@ static struct audit *replace_audit(struct host *h, struct audit *audit)
     return previous;
 }
 
+static void check_security(void *host)
+{
+    static const char text[] =
+        "this server required TLS before, but its settings no longer have `tls`, so anybody who "
+        "reaches its port can read and change all data";
+    static const char remedy[] = "restore its settings and restart it, or set `tls = off`";
+    struct host *h = host;
+    if (host_identity(h)->byzantine || !security_has_lost_settings(h->config))
+        return;
+    LOG_ERROR("tls", log_text("text", text), log_text("so", remedy));
+    (void)snprintf(h->transport.warnings[0], sizeof h->transport.warnings[0], "%s; %s", text,
+                   remedy);
+    h->transport.warnings_count = 1; /* without TLS there are no others */
+}
+
 int host_load(struct host *h)
 {
     struct scope *outer = scope_enter(&h->scope);
     int status = load_directory(h->config, h->options.parts, &h->loaded);
     if (status == COORDD_EXIT_OK) {
+        host_watch(h, check_security, h);
         h->revocations = (struct reloader_cell){.engine = h->loaded.engine};
         (void)replace_audit(h, audit_open(h->config->dir));
         status = h->audit != NULL ? status : fail_for_thread();

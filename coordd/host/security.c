@@ -53,6 +53,23 @@ int security_load(const struct serve_config *config, uint32_t self, const struct
     return COORDD_EXIT_TLS;
 }
 
+/* It only leads to a warning, so a failure to write the mark is ignored. */
+bool security_has_lost_settings(const struct serve_config *config)
+{
+    char path[sizeof config->dir + sizeof "/secured"];
+    (void)snprintf(path, sizeof path, "%s/secured", config->dir);
+    if (!config->tls.has_mode)
+        return access(path, F_OK) == 0;
+    if (config->tls.mode != TLS_REQUIRE) {
+        (void)unlink(path);
+        return false;
+    }
+    int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd >= 0)
+        (void)close(fd);
+    return false;
+}
+
 void security_log_refusal(const char *from, const char *who, const char *reason)
 {
     static _Atomic int64_t quiet_until_ns;

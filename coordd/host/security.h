@@ -16,6 +16,10 @@ enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };
 /* The setting tls_dir, or its default. */
 void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES]);
 
+/* Records in the member's directory whether TLS is required. True if it was, and the settings now
+ * lack `tls` altogether, as after a reinstallation. Blocks on the disk. */
+bool security_has_lost_settings(const struct serve_config *config);
+
 /* Logs at most one refusal a minute; the audit log has the others. For any thread. */
 void security_log_refusal(const char *from, const char *who, const char *reason);
 

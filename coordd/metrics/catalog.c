@@ -45,7 +45,7 @@ static void describe_role(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_member_id", c->host.self, "The id of this member.");
     gauge(p, "coord_is_leader", v->serving, "1 if this member leads and serves requests.");
     gauge(p, "coord_has_leader", v->led, "1 if it leads, or follows a leader with a majority.");
-    gauge(p, "coord_ready", v->fitness == FITNESS_COUNTS && !c->host.awaits_vote,
+    gauge(p, "coord_ready", v->fitness == FITNESS_COUNTS && !c->host.awaits_vote && !c->has_expired,
           "1 if /readyz answers 200 for this cell.");
     gauge(p, "coord_quarantined", v->quarantined, "1 if its state differs from the majority's.");
     counter(p, "coord_elections_total", f->elections, "Times that this member became a candidate.");

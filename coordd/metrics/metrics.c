@@ -78,6 +78,7 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
         else
             (void)snprintf(c->name, sizeof c->name, "#%u", i + 1);
         sample_cell(source->cells[i].host, c);
+        c->has_expired = tls_mode(source->tls) == TLS_REQUIRE && tls_days_left(source->tls) < 0;
     }
     (void)pthread_mutex_unlock(&m->mutex);
     m->sample_at_ns = now_ns + ms_to_ns(UNASKED_MS);
@@ -105,10 +106,13 @@ static struct sample *wait_for_sample(struct metrics *m)
 }
 
 /* Why the cell fails the probe, or NULL. */
-static const char *objection(const struct host_counters *c, bool of_readiness)
+static const char *objection(const struct cell_sample *cell, bool of_readiness)
 {
+    const struct host_counters *c = &cell->host;
     if (c->fault != 0)
         return host_fault_text(c->fault);
+    if (of_readiness && cell->has_expired) /* old links work, but nobody can connect */
+        return "the server's certificate has expired";
     if (of_readiness && c->awaits_vote) /* the next reboot could take the majority */
         return "it does not vote yet";
     if (!of_readiness)
@@ -140,7 +144,7 @@ static enum http_status probe(const struct sample *s, bool of_readiness, const c
     for (const struct cell_sample *c = s->cells; c < s->cells + s->cells_count; c++) {
         if (name != NULL ? strcmp(name, c->name) != 0 : !of_readiness || is_being_added(s, c))
             continue;
-        const char *why = objection(&c->host, of_readiness);
+        const char *why = objection(c, of_readiness);
         if (why != NULL)
             (void)fprintf(body, "cell %s: %s\n", c->name, why);
         fails |= why != NULL;

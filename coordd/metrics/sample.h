@@ -11,6 +11,7 @@ struct cell_sample {
     struct host_counters host; /* without its pointers; the rest is zero unless it is open */
     struct replica_stats stats;
     struct journal_disk disk;
+    bool has_expired; /* the server requires TLS, and its certificate has ended */
 };
 
 struct sample {

@@ -197,6 +197,25 @@ static void check_cells(struct cell *cell, struct findings *f, const coord_statu
     coord_cell_listing_free(l);
 }
 
+/* A restored cell, or one of release 0.5.0, has no other trace of the TLS that it has lost. Lists
+ * may also be meant for local users, so this is only a remark. */
+static void check_exposure(struct cell *cell, struct findings *f, const coord_status *s)
+{
+    for (const coord_member *m = s->members; m < s->members + s->servers_count; m++) {
+        const coord_member_info *listed = roster_find(s->list, m->id);
+        if (m->pid == 0 || listed == NULL || listed->has_certificate)
+            continue;
+        if (guard_of(cell->client, cell->deadline_ms) == GUARD_LISTS)
+            findings_remedy(
+                as_remark(findings_add(f, false, "tls", m->id,
+                                       "the cell has access lists, but member %u runs without TLS, "
+                                       "so anybody who reaches its port can get around them",
+                                       m->id)),
+                "give the servers their certificates and 'tls = require'");
+        return;
+    }
+}
+
 /* No finding, since nothing is known to be wrong. */
 static void name_the_unexamined(const coord_status *s)
 {
@@ -252,8 +271,10 @@ static int examine(struct cell *cell, struct findings *f)
         check_cells(cell, f, status);
         if (!standing_serves(status))
             code = EXIT_NOT_SERVING;
-        else if (status->list->epoch_wait_ms == 0 && check_quotas(cell, f))
+        if (code == EXIT_DONE && status->list->epoch_wait_ms == 0 && check_quotas(cell, f)) {
             check_waits(cell, f, status);
+            check_exposure(cell, f, status);
+        }
     }
     if (expiry_of_own(&own))
         findings_remedy(findings_add(f, false, "certificate", 0, "%s", own.text),
@@ -295,8 +316,8 @@ static const struct command rows[] = {
                 "and the other cells of the same servers. It changes nothing, and prints\n"
                 "nothing into a pipe if it finds nothing. Exits with 1 if it finds a fault,\n"
                 "with 70 if nobody leads, and with 69 if no server answers. An old wait for\n"
-                "a lock, a distant leader and a cell without access lists are remarks: they\n"
-                "leave the code at 0.\n",
+                "a lock, a distant leader, a cell without access lists, and access lists\n"
+                "without TLS are remarks: they leave the code at 0.\n",
      .example = "doctor",
      .form = {.operands = "", .options = {&option_strict}},
      .run = doctor},

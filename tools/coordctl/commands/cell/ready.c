@@ -29,6 +29,8 @@ static bool lacks_voter(const coord_status *s, char why[STANDING_BYTES])
         if (m->pid == 0 || listed == NULL)
             return objection(why, "member %" PRIu32 " at %s does not answer%s%s", m->id, m->address,
                              m->unreached[0] != '\0' ? ": " : "", m->unreached);
+        if (listed->has_certificate && listed->certificate_days < 0)
+            return objection(why, "the certificate of member %" PRIu32 " has expired", m->id);
         if (listed->unfit != NULL || !listed->alive)
             return objection(why, "member %" PRIu32 " at %s does not count towards the quorum: %s",
                              m->id, m->address,
