@@ -242,6 +242,9 @@ static void take_result(struct epoch_poll *c, struct epoch_poll_target *t,
 
 void epoch_poll_step(struct epoch_poll *c, int64_t now_ns)
 {
+    if (now_ns > c->stepped_ns + ms_to_ns(EPOCH_POLL_STALL_MS))
+        epoch_poll_begin_round(c, now_ns);
+    c->stepped_ns = now_ns;
     for (struct epoch_poll_target *t = c->targets;
          c->calls_count > 0 && t < c->targets + EPOCH_POLL_MAX; t++) {
         struct unary_result result;

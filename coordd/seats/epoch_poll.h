@@ -16,6 +16,7 @@ enum {
     /* Between two questions to one address. A restarted majority takes longer to elect a leader. */
     EPOCH_POLL_EVERY_MS = 200,
     EPOCH_POLL_REPORT_MS = UNARY_TIMEOUT_MS + 1000, /* for which a report counts */
+    EPOCH_POLL_STALL_MS = UNARY_TIMEOUT_MS / 2,     /* between two steps */
 };
 
 struct epoch_poll_target {
@@ -48,7 +49,7 @@ struct epoch_poll {
     struct epoch_poll_entry entries[EPOCH_POLL_MAX];
     char *former[CELL_MEMBERS_MAX]; /* into `origin`, for an answer */
     uint32_t calls_count;
-    int64_t round_ns;
+    int64_t round_ns, stepped_ns;
     bool has_news;                             /* the owner clears it */
     char moved_to[CELL_ADDRESS_BYTES_MAX + 1]; /* this member's address, as a peer lists it */
 };
@@ -57,7 +58,7 @@ struct epoch_poll {
 void epoch_poll_want(struct epoch_poll *c, const char *address);
 /* Asks the wanted addresses that are due, and forgets the others. */
 void epoch_poll_ask(struct epoch_poll *c, int64_t now_ns);
-/* After each port_poll. */
+/* After each port_poll. After a stall it begins a new round: the others had no time to answer. */
 void epoch_poll_step(struct epoch_poll *c, int64_t now_ns);
 /* Only answers to questions from now on complete the round. */
 void epoch_poll_begin_round(struct epoch_poll *c, int64_t now_ns);

@@ -222,6 +222,10 @@ bool pass_poll_rejoin(struct pass *p, uint32_t leader, struct rejoin_answer *ret
     (void)snprintf(ret->why, sizeof ret->why, "%s", result.why);
     if (result.answered)
         take_answer(result.answer, ret);
+    if (ret->status == ERR_OK && ret->list.epoch != p->reports[leader].epoch) {
+        ret->status = ERR_UNAVAILABLE; /* ret->epoch describes the epoch of the pass */
+        (void)snprintf(ret->why, sizeof ret->why, "the leader's epoch has changed");
+    }
     if (s->call != NULL)
         end_call(s, &result);
     return true;
