@@ -11,6 +11,7 @@
  *   EP3  without further faults, one epoch comes to have a leader if any has a majority.
  *   EP4  only data that has served nobody is set aside.
  *   EP5  an unused epoch never serves after it has seen another one serve in its place.
+ *   EP6  a backup of a later epoch holds up a server that starts, unless its epoch has a leader.
  *
  * Pure. */
 #ifndef COORD_SEATS_RULE_EPOCH_H
