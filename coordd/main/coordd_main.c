@@ -71,6 +71,8 @@ static const char help_serve[] =
     "    --level-after TIME     raise the feature level this long after all members\n"
     "                           support a higher one, or `never` (default: 1h)\n"
     "    --lease-ms N           the leader's lease (default: 350)\n"
+    "    --firm-ms N            the wait after the leader's process died (default: 15)\n"
+    "    --slow-round-ms N      log longer rounds (default: a fifth of the lease)\n"
     "    --heartbeat-ms N       heartbeat interval (default: a seventh of the lease)\n"
     "    --rate-ppm N           maximum drift between two clocks (default: 5000)\n"
     "    --trust-clocks 0       confirm every read and KeepAlive with a quorum\n"
