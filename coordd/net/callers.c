@@ -202,6 +202,7 @@ static void submit(struct callers *all, struct caller *c)
     bool begun = c->state == CALLER_HANDSHAKING;
     if (!begun)
         c->handshake.socket = tls_begin(all->calls->admission.tls, c->fd, true);
+    c->handshake.fd = c->fd;
     list_remove(&c->place);
     c->state = CALLER_COMPUTING;
     c->submitted_ns = rpc_now_ns();

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/net/handshakes.h"
 
+#include <poll.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -29,6 +30,14 @@ static struct handshake *pop(struct list *queue)
     return container_of(first, struct handshake, place);
 }
 
+/* Under overload, clients give up waiting and connect again. Their old connections would delay the
+ * new ones until those are given up too. */
+static bool is_abandoned(const struct handshake *job)
+{
+    struct pollfd socket = {.fd = job->fd, .events = POLLRDHUP};
+    return poll(&socket, 1, 0) == 1;
+}
+
 static void *run(void *handshakes)
 {
     struct handshakes *h = handshakes;
@@ -36,13 +45,15 @@ static void *run(void *handshakes)
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)pthread_mutex_lock(&h->mutex);
     while (!h->stopping) {
-        struct handshake *job = pop(list_empty(&h->begun) ? &h->fresh : &h->begun);
+        bool is_fresh = list_empty(&h->begun);
+        struct handshake *job = pop(is_fresh ? &h->fresh : &h->begun);
         if (job == NULL) {
             (void)pthread_cond_wait(&h->submitted, &h->mutex);
             continue;
         }
         (void)pthread_mutex_unlock(&h->mutex);
-        job->step = tls_socket_handshake(job->socket);
+        job->step =
+            is_fresh && is_abandoned(job) ? TLS_STEP_FAILED : tls_socket_handshake(job->socket);
         (void)pthread_mutex_lock(&h->mutex);
         list_append(&h->results, &job->place);
         CHECK(eventfd_write(h->ready_fd, 1) == 0);

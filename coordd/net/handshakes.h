@@ -11,6 +11,7 @@ enum { HANDSHAKE_THREADS_MAX = 4 }; /* half of the cores, and at least one */
 struct handshake {
     struct list place;
     struct tls_socket *socket; /* the submitter's */
+    int fd;                    /* of `socket` */
     enum tls_step step;        /* the result */
 };
 
@@ -22,7 +23,7 @@ struct handshakes *handshakes_new(int ready_fd);
 void handshakes_free(struct handshakes *h);
 
 /* `job` is borrowed until it is taken. One that has `begun` goes first, so that under overload
- * handshakes finish and release their memory. */
+ * handshakes finish and release their memory. One that has not fails if its client has hung up. */
 void handshakes_submit(struct handshakes *h, struct handshake *job, bool begun);
 /* NULL if there is no result. */
 struct handshake *handshakes_take(struct handshakes *h);

@@ -53,6 +53,23 @@ class Three(unittest.TestCase):
                 return False
         return True
 
+    def test_no_handshake_is_computed_for_a_client_that_has_given_up(self) -> None:
+        server, hello = self.own.followers()[0], ssl.MemoryBIO()
+        with contextlib.suppress(ssl.SSLWantReadError):
+            context_of(self.own.tls).wrap_bio(ssl.MemoryBIO(), hello, server_hostname="coord-member").do_handshake()
+        first_bytes = hello.read()
+        server.pause()
+        try:
+            gone, waiting = (self.enterContext(socket.create_connection(("127.0.0.1", server.port), cell.deadline(5))) for _ in range(2))
+            gone.sendall(first_bytes)
+            gone.shutdown(socket.SHUT_WR)
+            waiting.sendall(first_bytes)
+        finally:
+            server.resume()
+        self.assertEqual(waiting.recv(1), b"\x16")
+        with contextlib.suppress(ConnectionResetError):
+            self.assertEqual(gone.recv(1), b"")
+
     def test_a_burst_of_connections_gets_in_and_ends_no_lease(self) -> None:
         with self.own.begin("lock", "/held", "-o", "raw") as holder:
             sequencer, ballot = holder.line(), self.ballot()
