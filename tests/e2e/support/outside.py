@@ -41,13 +41,14 @@ def configuration(text: str, listen: str, servers: Sequence[str]) -> str:
     return re.sub(r"( +server .*:7400.*\n)+", lines, text).replace("10.0.0.9:7400", listen)
 
 
-def balancer(program: str, folder: str, listen: str, servers: Sequence[str]) -> list[str]:
-    """The command that runs haproxy or nginx as one process."""
+def balancer(program: str, folder: str, listen: str, servers: Sequence[str], reloads: bool = False) -> list[str]:
+    """The command that runs haproxy or nginx. That is one process, unless nginx `reloads` its file on HUP."""
     path = os.path.join(folder, "balancer-" + listen.split(":")[1])
     if program == "haproxy":
         head, options = "global\n maxconn 4000\n nbthread 1\n", ["-db", "-f"]
     else:
-        head = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so; daemon off; master_process off;\n"
+        head = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so; daemon off;\n"
+                f'master_process {"on" if reloads else "off"};\n'
                 f'pid "{path}.pid"; error_log stderr crit; events {{ worker_connections 8000; }}\n')
         options = ["-e", "stderr", "-c"]
     pathlib.Path(path).write_text(head + configuration(recipe(program), listen, servers), encoding="utf-8")

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""The drill: every routine job, by the manual's own commands and as fast as they allow, costs nobody a lock.
+
+Holders with the default lease, short commands and a watcher use a cell with TLS on four routes at once: directly, through
+the manual's nginx and haproxy, and through the gateway."""
+
+import json
+import resource
+import time
+from unittest import mock
+
+from support import cell, hosts, manual, outside, release, traffic
+
+HOLDERS = cell.sized(10, 100)  # on each route
+CHECKS_S = 7  # haproxy gives a server up after three checks, 2 s apart
+
+
+class Drill(hosts.Hosts):
+    PAGE = "operate/routine.md"
+
+    def setUp(self):
+        release.LAST.build()
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        super().setUp()
+        self.set_up_last_release()
+        self.balancers = [self.enterContext(traffic.Balanced(name, self.folder, self.environment)) for name in ("nginx", "haproxy")]
+        self.use("abcde")
+        self.routes = [self.enterContext(traffic.Commands("direct", self.environment)), *self.balancers,
+                       self.enterContext(traffic.Gateway(self.environment()))]
+
+    def set_up_last_release(self):
+        """A machine runs it while it has the file `old`, which the new package removes."""
+        self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
+        self.program("apt-get", "case $* in *./coordd.deb) rm -f old ;; esac" + hosts.APT_GET)
+        for host in "abcde":
+            (self.folder / host / "old").touch()
+        self.sh(f"{release.LAST.coordctl} setup prod --name prod " + " ".join(f"{host}.example" for host in "abcde"))
+        self.assertRegex((self.folder / "prod/member-1/coordd.conf").read_text(), f"(?m)^metrics_listen = .*:{outside.METRICS_PORT}$")
+        self.assertIn(f"check port {outside.METRICS_PORT} ", outside.recipe("haproxy"))
+        self.start("abcde")
+        self.play("operate/setup.md", "Found the cell")
+
+    def play(self, page, heading):
+        for step in manual.steps_by_heading(page)[heading]:
+            self.sh(step.command)
+
+    def environment(self):
+        return self._options()["env"]
+
+    def use(self, machines):
+        """Gives the clients and the balancers these machines."""
+        addresses = [self.names[f"{host}:7400"] for host in machines]
+        self.endpoints = ",".join(addresses)
+        for balancer in self.balancers:
+            balancer.balance([int(address.split(":")[1]) for address in addresses])
+
+    def look(self, *words):
+        return json.loads(self.sh(f"coordctl {' '.join(words)} --json").removesuffix("(exit 0)"))
+
+    def holders(self):
+        return {lock["path"]: [holder["session"] for holder in lock["holders"]] for lock in self.look("locks /held")["locks"]}
+
+    def nobody_has_failed(self):
+        problems = {route.name: route.problems() for route in self.routes}
+        if any(problems.values()):
+            for log in sorted(self.folder.glob("?/log")):
+                print(f"--- {log.parent.name}", *[line for line in log.read_text().splitlines() if " session " not in line][-40:], sep="\n")
+            self.fail("\n".join(f"{name}: {len(found)} failures {found[:3]}" for name, found in problems.items()))
+        return True
+
+    def all_are_served(self):
+        """Each route completes a round of commands, and its watcher sees that."""
+        for route, rounds in [(route, route.rounds + 1) for route in self.routes]:
+            cell.until(lambda: self.nobody_has_failed() and route.rounds >= rounds and route.has_watched(rounds), 20,
+                       f"the route {route.name} serves")
+
+    # ---- the jobs ----
+
+    def upgrade(self):
+        self.follow("Upgrade")
+        self.assertEqual(list(self.folder.glob("?/old")), [])
+
+    def restart(self):
+        self.follow("Restart the servers")
+
+    def change_a_setting(self):
+        self.follow("Roll out the files")
+        for host in "abcdef":  # for the neighbour; the setting names each server's own folder
+            (self.folder / host / "cells").mkdir()
+            self.names[f"{host} /var/lib/coord/cells"] = str(self.folder / host / "cells")
+        self.sh("echo 'cells_dir = /proc/self/cwd/cells' >>prod/coordd.conf")
+        self.follow("Change a setting")
+        self.restart()
+
+    def renew(self):
+        self.follow("Renew the certificates")
+
+    def replace_a_disk(self):
+        self.follow("Replace a lost disk")
+
+    def shrink(self):
+        self.use("abc")
+        self.follow("Shrink a cell")
+
+    def restart_three(self):
+        """The fewer servers, the quicker all have been down."""
+        with mock.patch.dict(self.names, {"in a b c d e": "in a b c"}):
+            self.restart()
+
+    def grow(self):
+        for host, seat in ("d", 4), ("e", 5):
+            self.sh(f"coordctl cert renew prod member-{seat} && ssh {host}.example 'rm -rf /var/lib/coord/*'")
+        self.follow("Grow a cell")
+        self.use("abcde")
+
+    def replace_a_machine(self):
+        self.follow("Replace a machine")
+        self.use("abcdf")
+        self.names["e.example"] = self.names["f.example"]  # in the later recipes, f is the fifth host
+        (self.folder / "machines/e.example").unlink()
+        (self.folder / "machines/e.example").symlink_to(self.folder / "f")
+
+    def add_a_neighbour(self):
+        self.on_each("abcdf", manual.blocks("operate/cells.md", "A cell for each team on the same five machines")[0].text)
+        self.play("operate/cells.md", "Found it")
+
+    def stop_the_neighbour(self):
+        self.on_each("abcdf", "coordd cell stop --dir /var/lib/coord/cells/search")
+        cell.stays(self.nobody_has_failed, CHECKS_S, "all are served")
+        self.restart()  # so that the holders need the balancers again
+
+    def look_without_a_majority(self):
+        def all_can_look():
+            for route in self.balancers:
+                route.ok("backup", "--stale", str(self.folder / f"{time.monotonic_ns()}.backup"))
+                for command in "status", "doctor":
+                    done = cell.run([cell.COORDCTL, "--deadline", "2s", command], env=route.environment())
+                    self.assertEqual(done.returncode, 70, (route.name, command, done.stdout, done.stderr))
+            return True
+        for host in "abc":
+            self.kill(host)
+        cell.until(lambda: cell.run([cell.COORDCTL, "status"], env=self.environment()).returncode == 70, 10, "nobody leads")
+        cell.stays(all_can_look, CHECKS_S, "the balancers lead to the remaining servers")
+
+    def test_routine_work_costs_nobody_a_lock(self):
+        for number in range(HOLDERS):
+            for route in self.routes:
+                route.hold(number)
+            time.sleep(traffic.LEASE_S / 3 / HOLDERS)  # spreads their KeepAlives evenly
+        cell.until(lambda: self.nobody_has_failed() and len(self.holders()) == len(self.routes) * HOLDERS, 20, "all hold")
+        held = self.holders()
+        for route in self.routes:
+            route.begin()
+        for job in (self.upgrade, self.change_a_setting, self.renew, self.replace_a_disk, self.shrink, self.restart_three,
+                    self.grow, self.replace_a_machine, self.add_a_neighbour, self.stop_the_neighbour):
+            began = time.monotonic()
+            job()
+            print(f"{job.__name__}: {time.monotonic() - began:.1f} s", flush=True)
+            self.all_are_served()
+        cell.stays(self.nobody_has_failed, traffic.LEASE_S, "every holder renews its lease")
+        self.assertEqual(self.holders(), held)
+        for route in self.routes:
+            route.over.set()
+        for route in self.routes:
+            route.stop()
+            print(f"{route.name}: {HOLDERS} holders kept their locks, {route.rounds} rounds of commands succeeded")
+        self.nobody_has_failed()
+        self.look_without_a_majority()
+
+
+if __name__ == "__main__":
+    cell.main()
