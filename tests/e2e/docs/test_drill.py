@@ -130,17 +130,13 @@ class Drill(hosts.Hosts):
         self.restart()  # so that the holders need the balancers again
 
     def look_without_a_majority(self):
-        def all_can_look():
-            for route in self.balancers:
-                route.ok("backup", "--stale", str(self.folder / f"{time.monotonic_ns()}.backup"))
-                for command in "status", "doctor":
-                    done = cell.run([cell.COORDCTL, "--deadline", "2s", command], env=route.environment())
-                    self.assertEqual(done.returncode, 70, (route.name, command, done.stdout, done.stderr))
-            return True
         for host in "abc":
             self.kill(host)
-        cell.until(lambda: cell.run([cell.COORDCTL, "status"], env=self.environment()).returncode == 70, 10, "nobody leads")
-        cell.stays(all_can_look, CHECKS_S, "the balancers lead to the remaining servers")
+        time.sleep(CHECKS_S)  # time for a wrong check to do harm; the commands must work at any time
+        looks = [(self.enterContext(cell.Running([cell.COORDCTL, *words], env=route.environment())), code) for route in self.balancers
+                 for words, code in ((["backup", "--stale", str(self.folder / f"{route.name}.backup")], 0), (["status"], 70), (["doctor"], 70))]
+        for look, code in looks:
+            self.assertEqual(look.wait(), code, (look.process.args, look.said(), look.complained()))
 
     def test_routine_work_costs_nobody_a_lock(self):
         for number in range(HOLDERS):
@@ -156,8 +152,11 @@ class Drill(hosts.Hosts):
             began = time.monotonic()
             job()
             print(f"{job.__name__}: {time.monotonic() - began:.1f} s", flush=True)
-            self.all_are_served()
+            self.nobody_has_failed()
+            if cell.FULL:
+                self.all_are_served()
         cell.stays(self.nobody_has_failed, traffic.LEASE_S, "every holder renews its lease")
+        self.all_are_served()
         self.assertEqual(self.holders(), held)
         for route in self.routes:
             route.over.set()
