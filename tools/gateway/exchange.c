@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 
 #include "tools/common/memory.h"
 #include "tools/gateway/gateway.h"
@@ -69,21 +70,41 @@ void buffers_return(size_t bytes)
 
 void exchange_on_hangup(struct exchange *x, struct wakeup *t)
 {
-    x->watches_hangup = true;
+    x->hangup = t;
     loop_watch(connection_fd(x->connection), EPOLLRDHUP | EPOLLONESHOT, t);
 }
 
 void exchange_ignore_hangup(struct exchange *x)
 {
-    if (x->watches_hangup)
+    if (x->hangup != NULL)
         loop_forget(connection_fd(x->connection));
-    x->watches_hangup = false;
+    x->hangup = NULL;
 }
 
-bool exchange_has_left(const struct exchange *x)
+static bool is_tcp(int fd)
+{
+    int family = AF_UNIX;
+    (void)getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &(socklen_t){sizeof family});
+    return family != AF_UNIX;
+}
+
+/* TCP sends the same FIN for a closed connection as for a client that only has no more to send, as
+ * socat does. A byte of urgent data tells them apart: a reader does not see it, and a closed socket
+ * answers with a reset. */
+bool exchange_has_left(struct exchange *x)
 {
     struct pollfd state = {.fd = connection_fd(x->connection), .events = POLLRDHUP};
-    return poll(&state, 1, 0) > 0;
+    if (poll(&state, 1, 0) > 0 && state.revents == POLLRDHUP && !x->is_probed) {
+        x->is_probed = true;
+        if (is_tcp(state.fd))
+            (void)send(state.fd, "\n", 1, MSG_OOB | MSG_NOSIGNAL);
+        if (x->hangup != NULL) {
+            loop_forget(state.fd);
+            loop_watch(state.fd, EPOLLHUP | EPOLLONESHOT, x->hangup);
+        }
+        (void)poll(&state, 1, 0);
+    }
+    return (state.revents & (POLLHUP | POLLERR)) != 0;
 }
 
 void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes)

@@ -24,7 +24,8 @@ struct exchange {
     struct buffer body;
     size_t reserved_bytes;
     struct request request;
-    bool has_headers, is_suspended, watches_hangup;
+    bool has_headers, is_suspended, is_probed;
+    struct wakeup *hangup; /* borrowed; NULL: nobody watches for one */
 
     bool has_tag; /* the handler sets both for an answer with an ETag */
     uint64_t tag;
@@ -40,12 +41,14 @@ bool exchange_reserve(struct exchange *x, size_t bytes);
  * above BUFFER_BYTES_EXEMPT. */
 bool exchange_reserve_lasting(struct exchange *x, size_t bytes);
 void buffers_return(size_t bytes);
-/* Fires the wakeup if the client closes its connection before the answer. */
+/* Fires the wakeup if the client closes its connection, or only its sending side, before the
+ * answer. */
 void exchange_on_hangup(struct exchange *x, struct wakeup *t);
 /* Call it before the wakeup is freed, unless the exchange is answered by then. */
 void exchange_ignore_hangup(struct exchange *x);
-/* Whether the client has closed its connection, even if the loop has not reported that yet. */
-bool exchange_has_left(const struct exchange *x);
+/* Whether the client can no longer receive the answer, even if the loop has not reported that yet.
+ * If that takes a round trip to find out, the wakeup fires again. */
+bool exchange_has_left(struct exchange *x);
 
 void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes);
 void answer_empty(struct exchange *x, unsigned status);

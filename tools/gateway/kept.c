@@ -106,6 +106,13 @@ static void withdraw(void *context)
         coord_client_cancel(gateway.client, t);
 }
 
+static void on_hangup(void *context)
+{
+    struct taking *t = context;
+    if (exchange_has_left(t->x))
+        withdraw(t);
+}
+
 void kept_take(struct exchange *x)
 {
     struct taking *t = check_calloc(1, sizeof(*t));
@@ -113,7 +120,7 @@ void kept_take(struct exchange *x)
     list_init(&t->link);
     list_append(&takings, &t->link);
     gateway.claims_count++;
-    wakeup_init(&t->hangup, withdraw, t);
+    wakeup_init(&t->hangup, on_hangup, t);
     exchange_on_hangup(x, &t->hangup);
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     options.deadline_ms = gateway.deadline_ms;

@@ -6,6 +6,7 @@ import http.client
 import pathlib
 import re
 import shlex
+import select
 import signal
 import socket
 import tempfile
@@ -55,11 +56,18 @@ class Leavers(Case):
             network.late, network.delay_s = own.servers[0].pid, 0.3
             request = g.send("POST", "/v1/kept", {"path": "/given", "keep_ms": 600000})
             cell.until(lambda: any(holder["kept"] for holder in holders()), 20, "the cell keeps the lock")
-            request.link.sock.shutdown(socket.SHUT_WR)
+            is_answered = select.select([request.link.sock], [], [], 0)[0]
+            request.link.close()
             network.late = 0
-            if request.wait().status != 200:  # else this test was too slow to leave before the answer
-                self.assertEqual(request["error"], "CANCELLED")
-                self.assertEqual(holders(), [])
+            if not is_answered:  # else this test was too slow to leave before the answer
+                cell.until(lambda: holders() == [], 20, "the gateway gives the lock back")
+
+    def test_a_client_that_only_ends_its_sending_side_gets_its_answer(self):
+        for route, body, status in (("locks", {"path": "/half/claim"}, 200), ("locks", {"path": "/half/claim"}, 202),
+                                    ("kept", {"path": "/half/kept", "keep_ms": 60000}, 200)):
+            request = self.g.send("POST", f"/v1/{route}", body)
+            request.link.sock.shutdown(socket.SHUT_WR)
+            request.wait().expect(status)
 
     def test_a_client_can_ask_for_its_id_at_once(self):
         self.g.hold("/soon")
