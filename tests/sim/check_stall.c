@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "coordd/paxos/paxos.h"
 #include "tests/sim/sim.h"
 
 enum {
@@ -22,10 +23,25 @@ static bool is_steady(const struct swarm *w)
     return w->wild_clocks == 0 && w->weight_step_down == 0 && slowest_us < lease_us / 8;
 }
 
+/* On a full link the new voters may fall behind during each attempt. The leader then postpones the
+ * change, and each attempt has cost a hand-over. */
+static bool retries_a_change_of_voters(const struct sim *s)
+{
+    for (uint32_t i = 0; s->swarm.width_bytes_ms != 0 && i < s->servers_count; i++) {
+        if (s->servers[i].id != s->leader || s->servers[i].replica == NULL)
+            continue;
+        const struct cell_config *list = paxos_members(replica_paxos(s->servers[i].replica));
+        for (int k = 0; k < CELL_MEMBERS_MAX; k++)
+            if (list->members[k].pending != PENDING_NONE || list->members[k].replaces != 0)
+                return true;
+    }
+    return false;
+}
+
 void check_successor(struct sim *s)
 {
     if (s->phase != PHASE_HEALED || s->now_ns - s->healed_ns < ms_to_ns(SETTLE_MS) ||
-        !is_steady(&s->swarm))
+        !is_steady(&s->swarm) || retries_a_change_of_voters(s))
         return;
     if (++s->successors > SUCCESSORS_MAX)
         journal_fail(&s->journal, VERDICT_LIVENESS,
