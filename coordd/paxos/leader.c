@@ -6,7 +6,8 @@
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
 
-_Static_assert(LEADER_PEER_WINDOW + MESSAGE_ENTRIES_MAX <= LEADER_FLIGHT_MAX, "lengths has room");
+_Static_assert(LEADER_PEER_WINDOW_MAX + MESSAGE_ENTRIES_MAX <= LEADER_FLIGHT_MAX,
+               "lengths has room");
 
 static int64_t lease_ns(const struct paxos *p)
 {
@@ -305,9 +306,18 @@ static uint64_t window_bytes(const struct paxos *p, const struct leader_peer *pe
     return backlog ? peer->backlog_window : LEADER_PEER_BYTES;
 }
 
+static uint64_t window_entries(const struct leader_peer *peer)
+{
+    int64_t on_the_link = peer->fastest_ns == NEVER_NS ? 0 : peer->fastest_ns / PAXOS_SLOT_GAP_NS;
+
+    return peer->probing
+               ? 1
+               : (uint64_t)ns_min(LEADER_PEER_WINDOW + on_the_link, LEADER_PEER_WINDOW_MAX);
+}
+
 static bool has_room_in_flight(const struct paxos *p, const struct leader_peer *peer)
 {
-    return peer->next - 1 - peer->anchor < (peer->probing ? 1 : LEADER_PEER_WINDOW) &&
+    return peer->next - 1 - peer->anchor < window_entries(peer) &&
            peer->flight_bytes < window_bytes(p, peer);
 }
 
@@ -391,7 +401,7 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
     struct leader_peer *peer = &l->peers[index];
     uint64_t slot = peer->next;
     uint32_t mask = peers_at(p, peer->next);
-    uint64_t window = peer->probing ? 1 : LEADER_PEER_WINDOW, room, bytes = 0;
+    uint64_t window = window_entries(peer), room, bytes = 0;
     struct message *m;
 
     if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(p, peer))

@@ -16,10 +16,11 @@
 #include "libcoord/base/histogram.h"
 
 enum {
-    LEADER_ROUNDS = 512,      /* rounds whose sending times are remembered */
-    LEADER_ROUND_MIN_MS = 2,  /* a round is shared by what is sent within this time */
-    LEADER_PEER_WINDOW = 448, /* entries sent to a peer and not held by it */
-    LEADER_FLIGHT_MAX = 512,  /* with the last message, which may go beyond it */
+    LEADER_ROUNDS = 512,          /* rounds whose sending times are remembered */
+    LEADER_ROUND_MIN_MS = 2,      /* a round is shared by what is sent within this time */
+    LEADER_PEER_WINDOW = 128,     /* entries sent to a near peer and not held by it */
+    LEADER_PEER_WINDOW_MAX = 448, /* a distant one gets those that its link holds, too */
+    LEADER_FLIGHT_MAX = 512,      /* with the last message, which may go beyond it */
     /* ... and bytes of them, but for the last one. So much waits on a narrow link before what is
      * sent next, and more than PAXOS_WINDOW slots never need. */
     LEADER_PEER_BYTES = 4 * 1024 * 1024,
