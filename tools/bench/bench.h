@@ -86,6 +86,7 @@ void read_throughput_100x1(void);
 void lock_cycle(void); /* locks.c */
 void lock_contended(void);
 void lock_orders(void);
+void lock_orders_16(void);
 void lock_holder_killed(void);
 void lock_hold(void);
 void election(void); /* election.c */

@@ -88,12 +88,22 @@ static void lock_order(uint32_t client, const char *path)
     check(coord_unlock(lock, CALL_MS), "release");
 }
 
+static void orders_of(uint32_t clients)
+{
+    conns_open(clients);
+    coord_node_close(node_open(conns[0].session, ORDERS_PATH));
+    orders_measure(clients, lock_order);
+    conns_close(clients);
+}
+
 void lock_orders(void)
 {
-    conns_open(order_clients());
-    coord_node_close(node_open(conns[0].session, ORDERS_PATH));
-    orders_measure(lock_order);
-    conns_close(order_clients());
+    orders_of(ORDER_CLIENTS);
+}
+
+void lock_orders_16(void)
+{
+    orders_of(ORDER_CLIENTS_FEW);
 }
 
 /* ---- a holder is killed ---- */

@@ -34,6 +34,7 @@ static const struct workload {
     {"lock-cycle", lock_cycle, false, "acquire and release a free lock, 1,000 times"},
     {"lock-contended", lock_contended, false, "50 connections in a loop on one lock"},
     {"lock-orders", lock_orders, false, "100 connections, a new transient lock each time"},
+    {"lock-orders-16", lock_orders_16, false, "the same with 16 connections"},
     {"holder-killed", lock_holder_killed, true,
      "kill -9 of a holder until the next holds, 5 times"},
     {HOLDER_WORKLOAD, lock_hold, true, "the process that holder-killed starts and kills"},

@@ -26,6 +26,7 @@ enum {
     CYCLES_UNCOUNTED = 20,
     CONTENDERS = 50,
     ORDER_CLIENTS = 100,
+    ORDER_CLIENTS_FEW = 16,
     STEADY_CLIENTS = 100,
     STEADY_KEYS = 200000,
     CANDIDATES = 10,
@@ -125,9 +126,9 @@ void holders_kill(uint64_t (*succeed)(void));
 /* ---- orders.c ---- */
 
 #define ORDERS_PATH "/bench/orders"
-uint32_t order_clients(void); /* --count, and at most ORDER_CLIENTS */
-/* `cycle` locks and unlocks a new path. Each of these clients calls it from its own thread. */
-void orders_measure(void (*cycle)(uint32_t client, const char *path));
+/* `cycle` locks and unlocks a new path. Each of at most ORDER_CLIENTS calls it from its own thread.
+ */
+void orders_measure(uint32_t clients, void (*cycle)(uint32_t client, const char *path));
 
 /* ---- steady.c ---- */
 

@@ -25,15 +25,10 @@ static void *work(void *argument)
     return NULL;
 }
 
-uint32_t order_clients(void)
-{
-    return count_or(ORDER_CLIENTS) < ORDER_CLIENTS ? count_or(ORDER_CLIENTS) : ORDER_CLIENTS;
-}
-
-static void drive(void (*cycle)(uint32_t, const char *), double seconds, struct samples *all)
+static void drive(uint32_t count, void (*cycle)(uint32_t, const char *), double seconds,
+                  struct samples *all)
 {
     struct worker workers[ORDER_CLIENTS];
-    const uint32_t count = order_clients();
     uint64_t until_ns = clock_ns() + (uint64_t)(seconds * NS_PER_S);
     for (uint32_t i = 0; i < count; i++) {
         workers[i] = (struct worker){.cycle = cycle, .client = i, .until_ns = until_ns};
@@ -46,15 +41,15 @@ static void drive(void (*cycle)(uint32_t, const char *), double seconds, struct 
     }
 }
 
-void orders_measure(void (*cycle)(uint32_t client, const char *path))
+void orders_measure(uint32_t clients, void (*cycle)(uint32_t client, const char *path))
 {
     struct samples all = {.us = NULL};
-    drive(cycle, LEAD_IN_MS / 1000.0, &all);
+    drive(clients, cycle, LEAD_IN_MS / 1000.0, &all);
     all.count = 0;
     meter_start();
-    drive(cycle, options.seconds, &all);
+    drive(clients, cycle, options.seconds, &all);
     meter_stop(all.count, true);
-    report_shape(order_clients(), order_clients());
+    report_shape(clients, clients);
     report_latencies("", &all);
     samples_release(&all);
 }

@@ -14,7 +14,7 @@ const (
 	cyclesCount     = 1000
 	cyclesUncounted = 20
 	contenders      = 50
-	orderClients    = 100
+	orderClients    = 16
 	candidates      = 10
 	handOvers       = 50
 	leadsFor        = 20 * time.Millisecond
@@ -41,9 +41,9 @@ func lockCycle() {
 	tellLatencies("", took)
 }
 
-// lockOrders takes a new lock for each order, with --count clients.
+// lockOrders takes a new lock for each order.
 func lockOrders() {
-	clients := placed(countOr(orderClients))
+	clients := placed(orderClients)
 	sessions := map[*clientv3.Client]*concurrency.Session{}
 	for _, c := range clients {
 		sessions[c] = openSession(c)

@@ -50,7 +50,7 @@ var workloads = map[string]func(){
 	"stale-read-throughput-100x1": func() { manyAtOnce(getStale, 100, 100) },
 	"lock-cycle":                  lockCycle,
 	"lock-contended":              lockContended,
-	"lock-orders":                 lockOrders,
+	"lock-orders-16":              lockOrders,
 	"holder-killed":               holderKilled,
 	"hold":                        hold,
 	"election":                    func() { elect(false) },

@@ -61,7 +61,7 @@ int main(int argc, char **argv)
             "return redis.call('GET', keys[1]) == args[1] and redis.call('DEL', keys[1]) or 0 "
             "end)\"\r\n",
             "$7\r\nredlock\r\n");
-    orders_measure(lock_order);
+    orders_measure(ORDER_CLIENTS, lock_order);
     report_end("redis", name, peer.placement);
     return 0;
 }

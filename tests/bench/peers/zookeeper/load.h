@@ -73,6 +73,7 @@ void node_make(struct conn *c, const char *path); /* a child of /bench; it may e
 void lock_cycle(void); /* locks.c */
 void lock_contended(void);
 void lock_orders(void);
+void lock_orders_16(void);
 void lock_holder_killed(void);
 void lock_hold(void);
 void election(void);

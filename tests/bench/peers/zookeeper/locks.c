@@ -149,12 +149,22 @@ static void lock_order(uint32_t client, const char *path)
     (void)conn_reply(c, 0);
 }
 
+static void orders_of(uint32_t clients)
+{
+    links_open(clients);
+    node_make(conns, ORDERS_PATH);
+    orders_measure(clients, lock_order);
+    links_close(clients);
+}
+
 void lock_orders(void)
 {
-    links_open(order_clients());
-    node_make(conns, ORDERS_PATH);
-    orders_measure(lock_order);
-    links_close(order_clients());
+    orders_of(ORDER_CLIENTS);
+}
+
+void lock_orders_16(void)
+{
+    orders_of(ORDER_CLIENTS_FEW);
 }
 
 /* ---- elections ---- */

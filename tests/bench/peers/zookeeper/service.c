@@ -12,6 +12,7 @@ const struct own_workload own_workloads[] = {
     {"lock-cycle", lock_cycle},
     {"lock-contended", lock_contended},
     {"lock-orders", lock_orders},
+    {"lock-orders-16", lock_orders_16},
     {"holder-killed", lock_holder_killed},
     {HOLDER_WORKLOAD, lock_hold},
     {"election", election},
