@@ -271,7 +271,11 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
         u->was_forwarded |= l->gateway != NULL;
     } else if (l->conn != NULL && !u->search.is_direct) {
         conn_failed(l->conn);
-        unreached_note_failure(l->conn, failure, cause);
+        /* A server of 0.4.0 cannot forward, which says nothing about why the member is out of
+         * reach. */
+        if (l->gateway == NULL || l->stream == NULL ||
+            stream_status(l->stream) != STATUS_UNIMPLEMENTED)
+            unreached_note_failure(l->conn, failure, cause);
     }
     if (u->replies != NULL) {
         struct unary_reply *reply = &u->replies[l - u->legs];
