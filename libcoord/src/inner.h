@@ -121,7 +121,7 @@ static inline bool session_is_usable(const struct coord_session *s)
     return s != NULL && !client_is_inherited(s->client);
 }
 
-void random_fill(void *out, size_t length);
+void client_random(void *out, size_t length);
 int64_t deadline_of(int64_t timeout_ms); /* from now; COORD_FOREVER: NEVER_NS */
 
 /* For fields of messages, and for results that are const only to the application. */

@@ -206,7 +206,7 @@ static void pass_handshake(struct connection *c, struct uplink *u)
     Coord__V1__ZooKeeperOpen open = COORD__V1__ZOO_KEEPER_OPEN__INIT;
     Coord__V1__ZooKeeperUp item = COORD__V1__ZOO_KEEPER_UP__INIT;
     negotiate_timeout(c->relay->options, c->in.data, bytes);
-    random_fill(secret, sizeof secret);
+    client_random(secret, sizeof secret);
     open.address = c->address;
     open.random = (ProtobufCBinaryData){sizeof secret, secret};
     open.identities = identities;

@@ -137,7 +137,7 @@ static void dial(struct member_streams *p)
         p->seats_count++;
     }
     p->dialled_count = p->seats_count;
-    random_fill(tag, sizeof tag);
+    client_random(tag, sizeof tag);
     jury_open(p->jury, tag, p->seats_count);
     p->failed = NULL;
     p->state = LINK_DIALLED;

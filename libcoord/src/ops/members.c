@@ -321,7 +321,7 @@ static coord_error submit(struct call *c, coord_client *client, const coord_memb
         return e;
     struct inquiry *q = call_state(c, sizeof *q);
     q->changes = true;
-    random_fill(q->secret, sizeof q->secret);
+    client_random(q->secret, sizeof q->secret);
     encode(q, &whole);
     return probe(c, COORD_OK);
 }

@@ -15,7 +15,7 @@
 
 enum { TTL_MS_MIN = 2000, TTL_MS_MAX = 60000 };
 
-void random_fill(void *out, size_t length)
+void client_random(void *out, size_t length)
 {
     UNCANCELLABLE;
     for (uint8_t *at = out; length > 0;) {
@@ -71,8 +71,8 @@ static struct client_session *pure_new(const coord_session_options *options,
         config.session = origin->session;
         (void)memcpy(config.secret, origin->secret, sizeof config.secret);
     }
-    random_fill(config.nonce, sizeof config.nonce);
-    random_fill(&config.seed, sizeof config.seed);
+    client_random(config.nonce, sizeof config.nonce);
+    client_random(&config.seed, sizeof config.seed);
     return client_session_new(&config);
 }
 
@@ -98,7 +98,7 @@ static struct coord_session *session_new(struct coord_client *client,
     s->pure = pure_new(options, origin);
     if (origin->session != 0) { /* so that no handle is one that was used before */
         uint32_t high = 0;
-        random_fill(&high, sizeof high);
+        client_random(&high, sizeof high);
         s->last_handle = (uint64_t)high << 31 | UINT64_C(1) << 62;
     }
     s->state = COORD_SESSION_JEOPARDY;
