@@ -193,7 +193,7 @@ static void leg_reroute(struct leg *l, struct conn *gateway)
 }
 
 /* After the end of its stream. False if there is no other way. */
-static bool leg_tries_other_way(struct leg *l)
+static bool leg_tries_other_way(struct leg *l, const char *why)
 {
     struct conn *gateway = l->may_detour ? route_after_end(l->conn, l->stream, user_of(l)) : NULL;
     if (l->gateway != NULL && route_was_declined(l->stream) && !l->unary->search.seeks_leader) {
@@ -201,6 +201,8 @@ static bool leg_tries_other_way(struct leg *l)
         route_failed(l->conn);
     } else if (gateway == NULL) {
         return false;
+    } else {
+        unreached_note_failure(l->conn, why, stream_cause(l->stream));
     }
     leg_reroute(l, gateway);
     return true;
@@ -256,6 +258,17 @@ static void judge(struct leg *l)
             conn_failed(earlier->conn);
 }
 
+/* Whether this failure should replace the known reason why the member is out of reach. The
+ * caller's deadline may cut off an attempt that has only just begun, and a server of 0.4.0
+ * declines to forward; neither says anything about the member. */
+static bool leg_explains_failure(const struct leg *l, unsigned cause)
+{
+    if (cause == CAUSE_NO_ANSWER && now_ns() >= l->unary->search.deadline_ns)
+        return !unreached_has_failure(l->conn);
+    return l->gateway == NULL || l->stream == NULL ||
+           stream_status(l->stream) != STATUS_UNIMPLEMENTED;
+}
+
 /* `failure` is NULL if it has an answer. */
 static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
@@ -271,10 +284,7 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
         u->was_forwarded |= l->gateway != NULL;
     } else if (l->conn != NULL && !u->search.is_direct) {
         conn_failed(l->conn);
-        /* A server of 0.4.0 cannot forward, which says nothing about why the member is out of
-         * reach. */
-        if (l->gateway == NULL || l->stream == NULL ||
-            stream_status(l->stream) != STATUS_UNIMPLEMENTED)
+        if (leg_explains_failure(l, cause))
             unreached_note_failure(l->conn, failure, cause);
     }
     if (u->replies != NULL) {
@@ -550,7 +560,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     struct unary *u = l->unary;
     pthread_mutex_lock(&u->mutex);
     if (l->stream != stream ||
-        (outcome != H2_OK && outcome != H2_REFUSED && leg_tries_other_way(l))) {
+        (outcome != H2_OK && outcome != H2_REFUSED && leg_tries_other_way(l, why))) {
         pthread_mutex_unlock(&u->mutex);
     } else if (outcome == H2_REFUSED && l->sends_count < SENDS_MAX) {
         leg_drop(l);

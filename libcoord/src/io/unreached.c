@@ -59,6 +59,14 @@ void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
     unreached_note_failure(c, ret, CAUSE_OUTDATED);
 }
 
+bool unreached_has_failure(const struct conn *c)
+{
+    pthread_mutex_lock(&c->client->mutex);
+    bool has_failure = is_recent(c->failure_ns);
+    pthread_mutex_unlock(&c->client->mutex);
+    return has_failure;
+}
+
 unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES])
 {
     unsigned cause = CAUSE_NO_ANSWER;

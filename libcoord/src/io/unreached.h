@@ -13,6 +13,8 @@ void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
 void unreached_note_refusal(struct conn *c, const char *why);
 /* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
+/* Whether a recent failure of this server is known. */
+bool unreached_has_failure(const struct conn *c);
 /* Writes why this server failed last, and returns the cause. Accepts NULL. */
 unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why no leader answered; `last_failure` may be "". */

@@ -4,6 +4,7 @@
 The cell runs in a private network namespace. Each client runs in another one, and reaches chosen
 members through UNIX sockets in the file system, so no packet leaves the namespaces."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -91,8 +92,11 @@ class ClientNetwork(unittest.TestCase):
         ctl = self.client_of(follower)
         wanted = (f"member {leader.id} leads, but its address {leader.address} "
                   "cannot be reached from here")
-        for command in (["get", "/ready"], ["step-down"]):
-            done = ctl("--deadline", "4s", *command)
+        # Some of these deadlines pass in the middle of an attempt, which must not replace the reason.
+        commands = [["--deadline", f"{4000 + 37 * i}ms", *command] for i in range(15) for command in (["get", "/ready"], ["step-down"])]
+        with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+            ended = list(pool.map(lambda command: ctl(*command), commands))
+        for done in ended:
             self.assertEqual(done.returncode, 69)
             # The first line is coord_error_detail().
             self.assertIn(wanted + ": connection refused", done.stderr.splitlines()[0])
