@@ -1,4 +1,4 @@
-/* coord/zookeeper.h - what a node of a ZooKeeper tree has besides (docs/use/zookeeper.md).
+/* coord/zookeeper.h - what a node of a ZooKeeper tree has besides (docs/add-ons/zookeeper.md).
  * <coord/coord.h> includes this header and states the conventions. */
 #ifndef COORD_ZOOKEEPER_H
 #define COORD_ZOOKEEPER_H

@@ -35,7 +35,7 @@ def files(directory):
 
 def documented(heading):
     """[(words of a command, lines of its output)] in a section of the manual."""
-    steps = {**manual.steps_by_heading("operate/backup.md"), **manual.steps_by_heading("operate/init.md")}
+    steps = {**manual.steps_by_heading("operate/backup.md"), **manual.steps_by_heading("add-ons/init.md")}
     return [(step.command.split(), step.output) for step in steps[heading]]
 
 

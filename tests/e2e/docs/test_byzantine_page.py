@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays the commands of docs/operate/byzantine.md."""
+"""Plays the commands of docs/add-ons/byzantine.md."""
 
 import contextlib
 import os
@@ -9,7 +9,7 @@ from support import byzantine, cell, manual
 
 
 class Page(manual.Page):
-    PAGE = "operate/byzantine.md"
+    PAGE = "add-ons/byzantine.md"
 
     def use(self, tls):
         os.environ["COORD_TLS"] = str(tls)

@@ -5,7 +5,7 @@ from support import cell, hosts, manual
 
 
 class Cells(manual.Page):
-    PAGE = "operate/cells.md"
+    PAGE = "add-ons/cells.md"
 
     def test_trying_it_out(self):
         port = cell.free_ports(5)
@@ -18,7 +18,7 @@ class Cells(manual.Page):
 
 
 class Teams(hosts.Hosts):
-    PAGE = "operate/cells.md"
+    PAGE = "add-ons/cells.md"
 
     def test_a_cell_is_added_and_restored(self):
         self.set_up()
@@ -44,7 +44,7 @@ class ThreeMachines(manual.Page):
 
 
 class Memory(ThreeMachines):
-    PAGE = "operate/memory.md"
+    PAGE = "add-ons/memory.md"
 
     def test_machines_without_disks(self):
         self.name_machines("/run/coord")

@@ -121,8 +121,8 @@ class Drill(hosts.Hosts):
         (self.folder / "machines/e.example").symlink_to(self.folder / "f")
 
     def add_a_neighbour(self):
-        self.on_each("abcdf", manual.blocks("operate/cells.md", "A cell for each team on the same five machines")[0].text)
-        self.play("operate/cells.md", "Found it")
+        self.on_each("abcdf", manual.blocks("add-ons/cells.md", "A cell for each team on the same five machines")[0].text)
+        self.play("add-ons/cells.md", "Found it")
 
     def stop_the_neighbour(self):
         self.on_each("abcdf", "coordd cell stop --dir /var/lib/coord/cells/search")

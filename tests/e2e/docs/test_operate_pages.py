@@ -121,7 +121,7 @@ class Watching(manual.Page):
 
 
 class RestoreWithoutSeats(manual.Page):
-    PAGE = "operate/init.md"
+    PAGE = "add-ons/init.md"
 
     def test_a_secured_cell(self):
         with cell.Cell(3, options=cell.STEADY) as old:

@@ -65,7 +65,7 @@ class Upgrade(manual.Page):
 
 
 class Init(manual.Page):
-    PAGE = "operate/init.md"
+    PAGE = "add-ons/init.md"
 
     def test_a_new_cell(self):
         own = self.cell = cell.Cell(3, cell_id="6ba7b8109dad11d180b400c04fd430c8", name="prod")

@@ -164,7 +164,7 @@ class Words(Case):
                          [relay.port, *(self.client(timeout_ms=asked).timeout_ms for asked in (1, 10**9))])
 
     def test_every_metric_is_in_the_manual(self):
-        page = pathlib.Path(cell.ROOT, "docs/use/zookeeper.md").read_text()
+        page = pathlib.Path(cell.ROOT, "docs/add-ons/zookeeper.md").read_text()
         names = re.findall(r"# TYPE coord_zookeeper_(\w+)", fetch("/metrics")[1])
         self.assertGreater(len(names), 10)
         self.assertEqual([name for name in names if f"`{name}`" not in page], [])

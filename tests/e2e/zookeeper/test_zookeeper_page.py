@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Plays docs/use/zookeeper.md, and `coordd dev --zookeeper`."""
+"""Plays docs/add-ons/zookeeper.md, and `coordd dev --zookeeper`."""
 
 import os
 import pathlib
@@ -13,7 +13,7 @@ from support.jute import Client
 
 
 class ZooKeeper(manual.Page):
-    PAGE: str = "use/zookeeper.md"
+    PAGE: str = "add-ons/zookeeper.md"
 
     def test_try_it(self):
         first = cell.free_ports(6)
