@@ -6,7 +6,6 @@ int main(int argc, char **argv)
 {
     coord_client *client;
     coord_session *session;
-    coord_node *node;
     coord_lock *lock;
     if (argc != 4) {
         fprintf(stderr, "usage: lock ENDPOINTS FILE LINE\n");
@@ -14,8 +13,7 @@ int main(int argc, char **argv)
     }
     if (coord_client_open(argv[1], NULL, &client) != COORD_OK ||
         coord_session_open(client, NULL, &session) != COORD_OK ||
-        coord_open(session, "/demo/lock", COORD_CREATE | COORD_PARENTS, 5000, &node) != COORD_OK ||
-        coord_lock_acquire(node, 30000, &lock) != COORD_OK) {
+        coord_lock_path(session, "/demo/lock", NULL, 30000, &lock) != COORD_OK) {
         fprintf(stderr, "no lock: %s\n", coord_error_detail());
         return 1;
     }
@@ -29,7 +27,6 @@ int main(int argc, char **argv)
     if (!done)
         fprintf(stderr, "%s: nothing was added\n", argv[2]);
     coord_unlock(lock, 5000);
-    coord_node_close(node);
     coord_session_close(session, 5000);
     coord_client_close(client);
     return done ? 0 : 1;

@@ -4,7 +4,14 @@
  *
  * A coord_client is a connection pool to one cell. A process may have many; they share their
  * threads. A coord_session is a lease: its locks and ephemeral nodes last as long as it does. A
- * coord_node is a handle on one node, and a coord_lock is a lock granted to a handle.
+ * coord_lock is one grant of a lock, and a coord_node is a handle on one instance of a node.
+ *
+ * To work under a lock, make these calls. Each of the first three must return COORD_OK.
+ * - coord_client_open("127.0.0.1:7400", NULL, &client) finds the cell.
+ * - coord_session_open(client, NULL, &session) starts a lease, which the library renews.
+ * - coord_lock_path(session, "/app/job", NULL, 30000, &lock) waits up to 30 s for the lock.
+ * - coord_lock_safe_ms(lock) says how long you may work. Ask before each step.
+ * - coord_unlock(lock, 5000) releases the lock. Then close the session and the client.
  *
  * Conventions. Calls block until they finish or their deadline passes. Deadlines are
  * milliseconds from the call; COORD_FOREVER means none. `ret_` arguments are written only on
