@@ -1,4 +1,4 @@
-/* revocations.h - the newest certificate revocation list of each series (docs/operate/security.md).
+/* revocations.h - the newest certificate revocation list of each series (docs/reference/tls.md).
  *
  * An entry is opaque here but for its header, which the I/O layer derives from the signed list:
  *

@@ -1,4 +1,4 @@
-/* epoch.h - what clients and servers both know about epochs (docs/operate/backup.md). */
+/* epoch.h - what clients and servers both know about epochs (docs/reference/epochs.md). */
 #ifndef COORD_BASE_EPOCH_H
 #define COORD_BASE_EPOCH_H
 

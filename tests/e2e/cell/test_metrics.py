@@ -229,7 +229,7 @@ class Names(Case):
         served = set(self.types) | {"coord_byzantine_view", "coord_byzantine_peer_lied"}
         code = "".join(file.read_text() for file in [*ROOT.glob("coordd/metrics/*.c"), ROOT / "coordd/daemon/usage.c"])
         self.assertEqual(set(re.findall(f'"({NAME.pattern})"', code)), served)
-        self.assertEqual(self.named_in("docs/operate/metrics.md"), served)
+        self.assertEqual(self.named_in("docs/reference/metrics.md"), served)
         self.assertEqual(self.named_in(MONITORING / "dashboard.json"), served)
         self.assertEqual(self.named_in(MONITORING / "alerts.yml", "docs/operating.md") - served,
                          {"coord_zookeeper_has_leader"})
