@@ -212,7 +212,7 @@ void incoming_beats(struct service *sv, struct client_stream *s, struct slice by
     if (m == NULL)
         return;
     if (m->await_leader != NULL) {
-        lookouts_add(sv, s, m->await_leader->after_term);
+        leader_watches_add(sv, s, m->await_leader->after_term);
         return;
     }
     if (!sv->leading) {

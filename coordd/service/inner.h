@@ -246,7 +246,7 @@ void redirects_tick(struct service *sv);
 int64_t redirects_wake_at(const struct service *sv);
 
 /* leader_watches.c */
-void lookouts_add(struct service *sv, struct client_stream *s, uint64_t after_term);
+void leader_watches_add(struct service *sv, struct client_stream *s, uint64_t after_term);
 void leader_watches_tick(struct service *sv);
 int64_t leader_watches_wake_at(const struct service *sv);
 

@@ -21,7 +21,7 @@ static void answer(struct service *sv, struct client_stream *s)
     streams_redirect_to(sv, s, redirect);
 }
 
-void lookouts_add(struct service *sv, struct client_stream *s, uint64_t after_term)
+void leader_watches_add(struct service *sv, struct client_stream *s, uint64_t after_term)
 {
     list_remove(&s->redirects);
     s->known_term = present_term(sv);

@@ -53,7 +53,7 @@ struct coord_session {
     bool alone;                  /* with `conn`, when `stream` was made */
     int64_t connect_until_ns;    /* `stream` is given up then unless its connection stands */
     bool renews;                 /* counted in client->renewing_count */
-    bool looks_out;              /* counted in client->lookout */
+    bool looks_out;              /* counted in client->leader_watch */
     bool begins;                 /* nothing has come on `stream` yet: our turn is not over */
     enum turn turn;              /* client.mutex */
     struct list in_turn;         /* client.mutex: in client->turns_waiting */

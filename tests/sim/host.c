@@ -104,8 +104,8 @@ static void handle(struct host *h, const struct host_input *input)
     journal_mix(&s->journal, 64 + (uint64_t)input->kind, input->channel);
     switch (input->channel_kind) {
     case REPLICA_STREAM_KEEPALIVE:
-        if (input->owner >= LOOKOUT_OWNER)
-            lookout_input(&s->clients[input->owner - LOOKOUT_OWNER], input);
+        if (input->owner >= LEADER_WATCH_OWNER)
+            leader_watch_input(&s->clients[input->owner - LEADER_WATCH_OWNER], input);
         else
             keepalive_input(h, input);
         break;

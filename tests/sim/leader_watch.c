@@ -12,23 +12,23 @@ enum { AGAIN_MS = 500 };
 static void ask(struct client *c)
 {
     struct sim *s = c->sim;
-    struct sim_lookout *l = &c->lookout;
+    struct sim_leader_watch *l = &c->lookout;
     Coord__V1__AwaitLeader await = COORD__V1__AWAIT_LEADER__INIT;
     Coord__V1__KeepAliveRequest m = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
     uint8_t packed[32];
     uint32_t server = (c->index + l->turn++) % s->servers_count;
     l->again_ns = s->now_ns + ms_to_ns(AGAIN_MS);
-    l->channel =
-        channel_open(s, c->host->index, server, REPLICA_STREAM_KEEPALIVE, LOOKOUT_OWNER + c->index);
+    l->channel = channel_open(s, c->host->index, server, REPLICA_STREAM_KEEPALIVE,
+                              LEADER_WATCH_OWNER + c->index);
     await.after_term = client_session_term(c->session);
     m.await_leader = &await;
     channel_send_to_server(s, l->channel,
                            slice_of(packed, coord__v1__keep_alive_request__pack(&m, packed)));
 }
 
-void lookout_want(struct client *c, bool wanted)
+void leader_watch_want(struct client *c, bool wanted)
 {
-    struct sim_lookout *l = &c->lookout;
+    struct sim_leader_watch *l = &c->lookout;
     if (wanted && l->channel == 0 && l->again_ns <= c->sim->now_ns && c->sim->variant == NULL)
         ask(c);
     if (!wanted && l->channel != 0) {
@@ -52,7 +52,7 @@ static void tell(struct client *c, const Coord__V1__Redirect *r)
     j->counts[COUNT_LEADERS_FOLLOWED] += c->link != link;
 }
 
-void lookout_input(struct client *c, const struct host_input *input)
+void leader_watch_input(struct client *c, const struct host_input *input)
 {
     if (input->channel != c->lookout.channel || input->kind == HOST_CHANNEL_UP)
         return;

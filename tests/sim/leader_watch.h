@@ -7,18 +7,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LOOKOUT_OWNER = 3000 }; /* plus the client's index: of its channel */
+enum { LEADER_WATCH_OWNER = 3000 }; /* plus the client's index: of its channel */
 
 struct client;
 struct host_input;
 
-struct sim_lookout {
+struct sim_leader_watch {
     uint64_t channel; /* 0: none */
     uint32_t turn;    /* among the servers */
     int64_t again_ns; /* no channel is opened before */
 };
 
-void lookout_want(struct client *c, bool wanted);
-void lookout_input(struct client *c, const struct host_input *input);
+void leader_watch_want(struct client *c, bool wanted);
+void leader_watch_input(struct client *c, const struct host_input *input);
 
 #endif

@@ -37,7 +37,7 @@ void client_unref(struct coord_client *c)
     pthread_mutex_destroy(&c->own_mutex);
     for (int i = 0; i < H2_METADATA_MAX; i++)
         free(c->metadata[i].value);
-    lookout_release(&c->lookout);
+    leader_watch_release(&c->leader_watch);
     dispatch_release(&c->dispatch);
     pthread_cond_destroy(&c->changed);
     pthread_mutex_destroy(&c->mutex);
@@ -54,7 +54,7 @@ void client_wake_sessions(struct coord_client *c)
 bool client_locate(struct coord_client *c, client_locator *locate, void *context)
 {
     const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
-    uint64_t term = lookout_term(&c->lookout, &ignored);
+    uint64_t term = leader_watch_term(&c->leader_watch, &ignored);
     pthread_mutex_lock(&c->mutex);
     bool is_open = c->endpoints != NULL;
     if (is_open) {
@@ -137,7 +137,7 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);
     c->engine = engine;
-    lookout_init(c);
+    leader_watch_init(c);
     c->loop = !engine->has_workers;
     return c;
 }
@@ -291,7 +291,7 @@ void client_close(struct coord_client *c)
     calls_close(&c->own_calls);
     pthread_mutex_unlock(&c->own_mutex);
     abandon_sessions(c);
-    lookout_close(&c->lookout);
+    leader_watch_close(&c->leader_watch);
     dispatch_stop(&c->dispatch);
     for (struct list *at = c->conns.next; at != &c->conns; at = at->next)
         conn_close(container_of(at, struct conn, link));

@@ -219,9 +219,9 @@ static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
 static void set_looks_out(struct coord_session *s, bool looks_out)
 {
     if (looks_out && !s->looks_out)
-        lookout_join(&s->client->lookout, s->target);
+        leader_watch_join(&s->client->leader_watch, s->target);
     else if (!looks_out && s->looks_out)
-        lookout_leave(&s->client->lookout);
+        leader_watch_leave(&s->client->leader_watch);
     s->looks_out = looks_out;
 }
 
@@ -239,7 +239,7 @@ static void note_attached(struct coord_session *s)
     if (s->conn->member != 0 && s->conn->member == (uint16_t)term) /* the gateway itself leads */
         s->target = s->conn;
     route_worked(s->target, s->conn);
-    lookout_attached(&s->client->lookout, term, s->target);
+    leader_watch_attached(&s->client->leader_watch, term, s->target);
 }
 
 static void follow(struct coord_session *s)
@@ -486,7 +486,7 @@ static void on_timer(struct timer *timer)
         s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
     event.greeted = s->begins && s->forwarded_ns != 0 && stream_is_greeted(s->stream);
-    event.term = lookout_term(&s->client->lookout, &event.address);
+    event.term = leader_watch_term(&s->client->leader_watch, &event.address);
     session_step(s, &event);
     s->timer_fired = true;
     pthread_mutex_unlock(&s->mutex);

@@ -6,7 +6,7 @@
  * step their session and write to the socket themselves.
  *
  * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex,
- * lookout.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
+ * leader_watch.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
  * workers, poller and timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
@@ -367,7 +367,7 @@ struct coord_client {
     struct tls_folder *tls; /* owned; NULL: plain connections */
     struct engine *engine;  /* joined until the client is closed */
     struct dispatch dispatch;
-    struct lookout lookout;
+    struct leader_watch leader_watch;
     pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
     struct call_group own_calls;
 

@@ -16,9 +16,9 @@ enum {
     SECOND_POST_ENDPOINTS = 5, /* a smaller cell does not survive two losses */
 };
 
-static struct coord_client *client_of(struct lookout *l)
+static struct coord_client *client_of(struct leader_watch *l)
 {
-    return container_of(l, struct coord_client, lookout);
+    return container_of(l, struct coord_client, leader_watch);
 }
 
 /* ---- the mutex is held ---- */
@@ -29,7 +29,7 @@ static int64_t backed_off_ns(const struct leader_watch_post *p, int64_t ms)
     return p->since_ns + (ms_to_ns(ms) << ns_min(doublings, DOUBLINGS_MAX));
 }
 
-static void hang_up(struct lookout *l, struct leader_watch_post *p)
+static void hang_up(struct leader_watch *l, struct leader_watch_post *p)
 {
     if (p->stream == NULL)
         return;
@@ -40,7 +40,7 @@ static void hang_up(struct lookout *l, struct leader_watch_post *p)
         conn_close_if_unused(p->follower);
 }
 
-static void pass_over(struct lookout *l, struct leader_watch_post *p)
+static void pass_over(struct leader_watch *l, struct leader_watch_post *p)
 {
     bool settled = p->stream != NULL && stream_has_server(p->stream) &&
                    now_ns() - p->since_ns >= ms_to_ns(SETTLED_MS);
@@ -50,7 +50,7 @@ static void pass_over(struct lookout *l, struct leader_watch_post *p)
     l->turn++;
 }
 
-static bool is_asked_by_other(const struct lookout *l, const struct leader_watch_post *p,
+static bool is_asked_by_other(const struct leader_watch *l, const struct leader_watch_post *p,
                               const struct conn *c)
 {
     const struct leader_watch_post *other = &l->posts[p == l->posts ? 1 : 0];
@@ -58,7 +58,7 @@ static bool is_asked_by_other(const struct lookout *l, const struct leader_watch
 }
 
 /* A proxy's connection may end at the leader. NULL if there is no other server. */
-static struct conn *choose_follower(struct lookout *l, const struct leader_watch_post *p)
+static struct conn *choose_follower(struct leader_watch *l, const struct leader_watch_post *p)
 {
     struct address_list endpoints;
     struct conn *failed = NULL;
@@ -83,7 +83,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes);
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
 
 /* The new stream begins before the old one ends, so that they can share a connection. */
-static void ask(struct lookout *l, struct leader_watch_post *p)
+static void ask(struct leader_watch *l, struct leader_watch_post *p)
 {
     uint8_t packed[32];
     static const struct stream_calls calls = {.method = "/coord.v1.Coord/KeepAlive",
@@ -108,7 +108,7 @@ static void ask(struct lookout *l, struct leader_watch_post *p)
 }
 
 /* When the next follower is asked, or the present one is given up. */
-static int64_t due_ns(struct lookout *l, const struct leader_watch_post *p)
+static int64_t due_ns(struct leader_watch *l, const struct leader_watch_post *p)
 {
     if (p->stream == NULL)
         return backed_off_ns(p, PAUSE_MS);
@@ -117,7 +117,7 @@ static int64_t due_ns(struct lookout *l, const struct leader_watch_post *p)
     return backed_off_ns(p, CONNECT_MS + 3 * (int64_t)client_of(l)->round_trip_ms);
 }
 
-static void advance(struct lookout *l)
+static void advance(struct leader_watch *l)
 {
     int64_t until_ns = l->sessions_count > 0 ? NEVER_NS : l->wanted_until_ns;
     if (l->closed || until_ns <= now_ns()) {
@@ -137,7 +137,7 @@ static void advance(struct lookout *l)
     timer_set(&l->timer, until_ns);
 }
 
-static void set_leader(struct lookout *l, uint64_t term, struct conn *leader)
+static void set_leader(struct leader_watch *l, uint64_t term, struct conn *leader)
 {
     l->term = term;
     l->leader = leader;
@@ -153,7 +153,7 @@ static void tell_sessions(struct coord_client *c)
     pthread_mutex_unlock(&c->mutex);
 }
 
-static void take_answer(struct lookout *l, struct leader_watch_post *p,
+static void take_answer(struct leader_watch *l, struct leader_watch_post *p,
                         const Coord__V1__Redirect *r)
 {
     struct conn *leader =
@@ -173,7 +173,8 @@ static void take_answer(struct lookout *l, struct leader_watch_post *p,
 
 /* ---- the polling thread ---- */
 
-static void answered(struct lookout *l, const struct stream *stream, const Coord__V1__Redirect *r)
+static void answered(struct leader_watch *l, const struct stream *stream,
+                     const Coord__V1__Redirect *r)
 {
     pthread_mutex_lock(&l->mutex);
     for (struct leader_watch_post *p = l->posts; p < l->posts + LEADER_WATCH_POSTS; p++) {
@@ -202,7 +203,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
 
 static void on_timer(struct timer *timer)
 {
-    struct lookout *l = container_of(timer, struct lookout, timer);
+    struct leader_watch *l = container_of(timer, struct leader_watch, timer);
     pthread_mutex_lock(&l->mutex);
     advance(l);
     pthread_mutex_unlock(&l->mutex);
@@ -211,7 +212,7 @@ static void on_timer(struct timer *timer)
 
 /* ---- for sessions ---- */
 
-void lookout_join(struct lookout *l, struct conn *awaited)
+void leader_watch_join(struct leader_watch *l, struct conn *awaited)
 {
     pthread_mutex_lock(&l->mutex);
     l->awaited = awaited;
@@ -220,7 +221,7 @@ void lookout_join(struct lookout *l, struct conn *awaited)
     pthread_mutex_unlock(&l->mutex);
 }
 
-void lookout_leave(struct lookout *l)
+void leader_watch_leave(struct leader_watch *l)
 {
     pthread_mutex_lock(&l->mutex);
     l->wanted_until_ns = now_ns() + ms_to_ns(LINGER_MS);
@@ -230,7 +231,7 @@ void lookout_leave(struct lookout *l)
 }
 
 /* An earlier term counts too: terms start again in a restored cell. */
-void lookout_attached(struct lookout *l, uint64_t term, struct conn *leader)
+void leader_watch_attached(struct leader_watch *l, uint64_t term, struct conn *leader)
 {
     pthread_mutex_lock(&l->mutex);
     if (term != l->term && l->term != 0)
@@ -243,7 +244,7 @@ void lookout_attached(struct lookout *l, uint64_t term, struct conn *leader)
     pthread_mutex_unlock(&l->mutex);
 }
 
-uint64_t lookout_term(struct lookout *l, const char **ret_address)
+uint64_t leader_watch_term(struct leader_watch *l, const char **ret_address)
 {
     pthread_mutex_lock(&l->mutex);
     uint64_t term = l->closed ? 0 : l->term;
@@ -254,14 +255,14 @@ uint64_t lookout_term(struct lookout *l, const char **ret_address)
 
 /* ---- life ---- */
 
-void lookout_init(struct coord_client *c)
+void leader_watch_init(struct coord_client *c)
 {
-    CHECK(pthread_mutex_init(&c->lookout.mutex, NULL) == 0);
-    timer_init(&c->lookout.timer, &c->engine->poller.timers, on_timer, &c->references);
-    c->lookout.turn = (uint32_t)(now_ns() >> 10); /* spreads clients over the followers */
+    CHECK(pthread_mutex_init(&c->leader_watch.mutex, NULL) == 0);
+    timer_init(&c->leader_watch.timer, &c->engine->poller.timers, on_timer, &c->references);
+    c->leader_watch.turn = (uint32_t)(now_ns() >> 10); /* spreads clients over the followers */
 }
 
-void lookout_close(struct lookout *l)
+void leader_watch_close(struct leader_watch *l)
 {
     pthread_mutex_lock(&l->mutex);
     l->closed = true;
@@ -270,7 +271,7 @@ void lookout_close(struct lookout *l)
     pthread_mutex_unlock(&l->mutex);
 }
 
-void lookout_release(struct lookout *l)
+void leader_watch_release(struct leader_watch *l)
 {
     pthread_mutex_destroy(&l->mutex);
 }

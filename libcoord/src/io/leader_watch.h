@@ -23,7 +23,7 @@ struct leader_watch_post {
     int64_t since_ns;        /* when the last stream began or failed */
 };
 
-struct lookout {
+struct leader_watch {
     pthread_mutex_t mutex;
     struct timer timer;
     bool closed;
@@ -37,17 +37,17 @@ struct lookout {
     struct leader_watch_post posts[LEADER_WATCH_POSTS];
 };
 
-void lookout_init(struct coord_client *c);
+void leader_watch_init(struct coord_client *c);
 /* Before the client's connections close. */
-void lookout_close(struct lookout *l);
-void lookout_release(struct lookout *l);
+void leader_watch_close(struct leader_watch *l);
+void leader_watch_release(struct leader_watch *l);
 
 /* A session begins to look out while it waits for this server, which may be NULL. */
-void lookout_join(struct lookout *l, struct conn *awaited);
-void lookout_leave(struct lookout *l);
+void leader_watch_join(struct leader_watch *l, struct conn *awaited);
+void leader_watch_leave(struct leader_watch *l);
 /* A session has attached to this leader. */
-void lookout_attached(struct lookout *l, uint64_t term, struct conn *leader);
+void leader_watch_attached(struct leader_watch *l, uint64_t term, struct conn *leader);
 /* The last known term, or 0. Its leader's address is valid until the client closes. */
-uint64_t lookout_term(struct lookout *l, const char **ret_address);
+uint64_t leader_watch_term(struct leader_watch *l, const char **ret_address);
 
 #endif

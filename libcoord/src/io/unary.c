@@ -55,7 +55,7 @@ struct unary {
     struct conn *dead_end; /* a proxy that has been of no use, or NULL */
     uint32_t dead_end_channel;
     bool was_forwarded;
-    bool looks_out; /* counted in client->lookout */
+    bool looks_out; /* counted in client->leader_watch */
     bool planned;   /* `legs` is filled */
     uint32_t legs_count, begun_count, ended_count;
     int64_t next_ns, interval_ns; /* when the next leg begins, and between two */
@@ -412,9 +412,9 @@ static int64_t leg_look_out(struct leg *l, int64_t now)
     if (now < at_ns)
         return at_ns;
     if (!u->looks_out)
-        lookout_join(&u->client->lookout, l->conn);
+        leader_watch_join(&u->client->leader_watch, l->conn);
     u->looks_out = true;
-    u->found->term = lookout_term(&u->client->lookout, &leader);
+    u->found->term = leader_watch_term(&u->client->leader_watch, &leader);
     if (u->found->term > u->search.after_term && strcmp(leader, l->conn->text) != 0)
         u->found->successor = leader;
     u->found->is_superseded = server_of(l)->superseded == l->channel;
@@ -514,7 +514,7 @@ static void advance_or_finish(struct unary *u)
     for (uint32_t i = 0; i < u->begun_count; i++)
         leg_drop(&u->legs[i]);
     if (u->looks_out)
-        lookout_leave(&client->lookout);
+        leader_watch_leave(&client->leader_watch);
     if (u->dead_end != NULL && (u->found != NULL ? u->found->answer == NULL : !u->was_forwarded))
         conn_misled(u->dead_end, u->dead_end_channel);
     explain_rest(u);

@@ -150,7 +150,7 @@ static int64_t wake_at(const struct client_session *s)
     int64_t at = ns_min(client_link_wake(s), client_calls_wake(s));
     at = ns_min(at, client_cache_wake(s));
     at = ns_min(at, client_watches_wake(s));
-    at = ns_min(at, client_lookout_wake(s));
+    at = ns_min(at, client_leader_watch_wake(s));
     if (s->state == CLIENT_SESSION_SAFE)
         at = ns_min(at, s->belief_until_ns);
     if (s->state == CLIENT_SESSION_JEOPARDY)
@@ -162,7 +162,7 @@ static void dispatch(struct client_session *s, const struct client_event *event)
 {
     switch (event->kind) {
     case CLIENT_EVENT_TIME:
-        client_lookout_news(s, event);
+        client_leader_watch_news(s, event);
         break;
     case CLIENT_EVENT_LOOK:
     case CLIENT_EVENT_KEEPALIVE:
@@ -265,7 +265,7 @@ void client_session_step(struct client_session *s, const struct client_event *ev
         /* Watches first: an answer must not show what their events have yet to tell. */
         client_watches_send(s);
         client_calls_send(s);
-        client_lookout_tick(s, event);
+        client_leader_watch_tick(s, event);
     }
     if (s->parting)
         client_part_tick(s);

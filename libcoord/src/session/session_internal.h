@@ -253,9 +253,9 @@ uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_m
 void client_link_keepalive(struct client_session *s, const struct client_event *event);
 
 /* session_leader_watch.c */
-void client_lookout_news(struct client_session *s, const struct client_event *event);
-void client_lookout_tick(struct client_session *s, const struct client_event *event);
-int64_t client_lookout_wake(const struct client_session *s);
+void client_leader_watch_news(struct client_session *s, const struct client_event *event);
+void client_leader_watch_tick(struct client_session *s, const struct client_event *event);
+int64_t client_leader_watch_wake(const struct client_session *s);
 
 /* session_call.c */
 void client_calls_init(struct client_session *s);

@@ -18,7 +18,7 @@ static bool expects(const struct client_session *s)
     return s->state == CLIENT_SESSION_OPENING || s->calls_bytes > 0 || s->watches.count > 0;
 }
 
-void client_lookout_news(struct client_session *s, const struct client_event *event)
+void client_leader_watch_news(struct client_session *s, const struct client_event *event)
 {
     if (event->term <= s->term || !can_follow(s) || client_over(s))
         return;
@@ -26,7 +26,7 @@ void client_lookout_news(struct client_session *s, const struct client_event *ev
     client_link_move(s, event->address);
 }
 
-int64_t client_lookout_wake(const struct client_session *s)
+int64_t client_leader_watch_wake(const struct client_session *s)
 {
     if (s->expects_since_ns == 0 || s->looks_out || s->link == CLIENT_LINK_NONE)
         return NEVER_NS;
@@ -34,14 +34,14 @@ int64_t client_lookout_wake(const struct client_session *s)
            ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + s->round_trip_ms);
 }
 
-void client_lookout_tick(struct client_session *s, const struct client_event *event)
+void client_leader_watch_tick(struct client_session *s, const struct client_event *event)
 {
     if (!expects(s) || !can_follow(s)) {
         s->expects_since_ns = 0;
         s->looks_out = false;
     } else if (s->expects_since_ns == 0) {
         s->expects_since_ns = s->now_ns;
-    } else if (event->kind == CLIENT_EVENT_TIME && client_lookout_wake(s) <= s->now_ns) {
+    } else if (event->kind == CLIENT_EVENT_TIME && client_leader_watch_wake(s) <= s->now_ns) {
         s->looks_out = true;
     }
     s->out->looks_out = s->looks_out;
