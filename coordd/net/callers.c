@@ -57,11 +57,11 @@ struct caller {
 };
 
 struct callers {
-    int epoll;                      /* borrowed */
-    const struct door_calls *calls; /* borrowed */
-    void *context;                  /* borrowed */
-    struct handshakes *handshakes;  /* owned; NULL without TLS */
-    int handshakes_fd;              /* owned, or -1 */
+    int epoll;                          /* borrowed */
+    const struct listener_calls *calls; /* borrowed */
+    void *context;                      /* borrowed */
+    struct handshakes *handshakes;      /* owned; NULL without TLS */
+    int handshakes_fd;                  /* owned, or -1 */
     uint32_t computing_count;
     struct list waiting; /* by deadline */
     struct list unused;
@@ -336,7 +336,7 @@ void callers_expire(struct callers *all, int64_t now_ns)
 
 /* ---- life cycle ---- */
 
-struct callers *callers_new(int epoll, const struct door_calls *calls, void *context)
+struct callers *callers_new(int epoll, const struct listener_calls *calls, void *context)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.u32 = TOKEN_HANDSHAKES};
     struct callers *all = check_calloc(1, sizeof *all);

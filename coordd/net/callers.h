@@ -11,7 +11,7 @@ enum { CALLERS_TOKENS = LISTENER_SILENT_MAX + 1 };
 struct callers;
 
 /* The arguments are borrowed until callers_free. NULL: no thread or descriptor is available. */
-struct callers *callers_new(int epoll, const struct door_calls *calls, void *context);
+struct callers *callers_new(int epoll, const struct listener_calls *calls, void *context);
 void callers_free(struct callers *all);
 
 /* LISTENER_HANDSHAKES_MAX is reached: nobody may be added. */

@@ -29,9 +29,9 @@ enum {
     TOKEN_LISTENERS, /* and behind it, one each */
 };
 
-struct door {
+struct listener_thread {
     struct listeners listeners; /* owned */
-    struct door_calls calls;
+    struct listener_calls calls;
     void *context; /* borrowed */
     pthread_t thread;
     int epoll, stop; /* owned */
@@ -43,27 +43,27 @@ struct door {
 
 /* ---- who comes ---- */
 
-static void watch_listeners(struct door *d, int operation, uint32_t events)
+static void watch_listeners(struct listener_thread *t, int operation, uint32_t events)
 {
-    for (uint32_t i = 0; i < d->listeners.count; i++) {
+    for (uint32_t i = 0; i < t->listeners.count; i++) {
         struct epoll_event event = {.events = events, .data.u32 = TOKEN_LISTENERS + i};
-        CHECK(epoll_ctl(d->epoll, operation, d->listeners.fds[i], &event) == 0);
+        CHECK(epoll_ctl(t->epoll, operation, t->listeners.fds[i], &event) == 0);
     }
 }
 
-static void tell_short(struct door *d)
+static void tell_short(struct listener_thread *t)
 {
     int64_t now_ns = rpc_now_ns();
-    if (now_ns < d->quiet_until_ns)
+    if (now_ns < t->quiet_until_ns)
         return;
-    d->quiet_until_ns = now_ns + ms_to_ns(LISTENER_QUIET_MS);
-    d->calls.is_short(d->context);
+    t->quiet_until_ns = now_ns + ms_to_ns(LISTENER_QUIET_MS);
+    t->calls.is_short(t->context);
 }
 
 /* Returns the new descriptor of the connection. */
-static int displace_silent(struct door *d, int fd)
+static int displace_silent(struct listener_thread *t, int fd)
 {
-    if (!callers_make_room(d->callers))
+    if (!callers_make_room(t->callers))
         return fd;
     int other = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (other < 0)
@@ -78,11 +78,11 @@ static bool is_shortage(int error)
 }
 
 /* False: nobody else is there, or can be taken in. */
-static bool take_in(struct door *d, int listener)
+static bool take_in(struct listener_thread *t, int listener)
 {
-    if (callers_are_busy(d->callers)) {
-        d->pause_until_ns = rpc_now_ns() + ms_to_ns(BUSY_PAUSE_MS);
-        watch_listeners(d, EPOLL_CTL_MOD, 0);
+    if (callers_are_busy(t->callers)) {
+        t->pause_until_ns = rpc_now_ns() + ms_to_ns(BUSY_PAUSE_MS);
+        watch_listeners(t, EPOLL_CTL_MOD, 0);
         return false;
     }
     struct sockaddr_storage from = {.ss_family = AF_UNSPEC};
@@ -91,16 +91,16 @@ static bool take_in(struct door *d, int listener)
     if (fd < 0) {
         int error = errno;
         if (is_shortage(error)) {
-            tell_short(d);
-            d->pause_until_ns = rpc_now_ns() + ms_to_ns(LISTENER_PAUSE_MS);
-            watch_listeners(d, EPOLL_CTL_MOD, 0);
+            tell_short(t);
+            t->pause_until_ns = rpc_now_ns() + ms_to_ns(LISTENER_PAUSE_MS);
+            watch_listeners(t, EPOLL_CTL_MOD, 0);
         }
         return error != EAGAIN && !is_shortage(error); /* else it is about who called */
     }
     enum zone zone = admission_zone(fd);
     if (zone != ZONE_ALL) {
-        tell_short(d);
-        fd = displace_silent(d, fd);
+        tell_short(t);
+        fd = displace_silent(t, fd);
         zone = admission_zone(fd);
     }
     if (zone == ZONE_NONE) {
@@ -108,96 +108,96 @@ static bool take_in(struct door *d, int listener)
         (void)close(fd);
         return true;
     }
-    callers_add(d->callers, fd, &from);
+    callers_add(t->callers, fd, &from);
     return true;
 }
 
 /* ---- the thread ---- */
 
-static int wait_ms(const struct door *d)
+static int wait_ms(const struct listener_thread *t)
 {
-    int64_t until_ns = d->pause_until_ns == 0 ? NEVER_NS : d->pause_until_ns;
-    until_ns = ns_min(until_ns, callers_wake_at_ns(d->callers));
+    int64_t until_ns = t->pause_until_ns == 0 ? NEVER_NS : t->pause_until_ns;
+    until_ns = ns_min(until_ns, callers_wake_at_ns(t->callers));
     if (until_ns == NEVER_NS)
         return -1;
     int64_t left_ns = until_ns - rpc_now_ns();
     return left_ns <= 0 ? 0 : (int)(left_ns / NS_PER_MS) + 1;
 }
 
-static void look_at_clock(struct door *d)
+static void look_at_clock(struct listener_thread *t)
 {
     int64_t now_ns = rpc_now_ns();
-    callers_expire(d->callers, now_ns);
-    if (d->pause_until_ns != 0 && d->pause_until_ns <= now_ns) {
-        d->pause_until_ns = 0;
-        watch_listeners(d, EPOLL_CTL_MOD, EPOLLIN);
+    callers_expire(t->callers, now_ns);
+    if (t->pause_until_ns != 0 && t->pause_until_ns <= now_ns) {
+        t->pause_until_ns = 0;
+        watch_listeners(t, EPOLL_CTL_MOD, EPOLLIN);
     }
 }
 
-static void *run(void *door)
+static void *run(void *context)
 {
-    struct door *d = door;
+    struct listener_thread *t = context;
     for (;;) {
         struct epoll_event events[EVENTS_MAX];
-        int count = epoll_wait(d->epoll, events, EVENTS_MAX, wait_ms(d));
+        int count = epoll_wait(t->epoll, events, EVENTS_MAX, wait_ms(t));
         for (int i = 0; i < count; i++) {
             uint32_t about = events[i].data.u32;
             if (about == TOKEN_STOP)
                 return NULL;
             if (about < CALLERS_TOKENS) {
-                callers_serve(d->callers, about);
+                callers_serve(t->callers, about);
                 continue;
             }
             for (int taken = 0; taken < AT_ONCE_MAX; taken++) {
-                if (!take_in(d, d->listeners.fds[about - TOKEN_LISTENERS]))
+                if (!take_in(t, t->listeners.fds[about - TOKEN_LISTENERS]))
                     break;
             }
         }
-        look_at_clock(d);
+        look_at_clock(t);
     }
 }
 
-static bool start(struct door *d)
+static bool start(struct listener_thread *t)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.u32 = TOKEN_STOP};
-    if (d->epoll < 0 || d->stop < 0 || epoll_ctl(d->epoll, EPOLL_CTL_ADD, d->stop, &event) != 0)
+    if (t->epoll < 0 || t->stop < 0 || epoll_ctl(t->epoll, EPOLL_CTL_ADD, t->stop, &event) != 0)
         return false;
-    watch_listeners(d, EPOLL_CTL_ADD, EPOLLIN);
-    d->callers = callers_new(d->epoll, &d->calls, d->context);
-    return d->callers != NULL && thread_start(&d->thread, "door", run, d);
+    watch_listeners(t, EPOLL_CTL_ADD, EPOLLIN);
+    t->callers = callers_new(t->epoll, &t->calls, t->context);
+    return t->callers != NULL && thread_start(&t->thread, "door", run, t);
 }
 
-static void release(struct door *d)
+static void release(struct listener_thread *t)
 {
-    callers_free(d->callers);
-    if (d->epoll >= 0)
-        (void)close(d->epoll);
-    if (d->stop >= 0)
-        (void)close(d->stop);
-    free(d);
+    callers_free(t->callers);
+    if (t->epoll >= 0)
+        (void)close(t->epoll);
+    if (t->stop >= 0)
+        (void)close(t->stop);
+    free(t);
 }
 
-struct door *door_open(const struct listeners *listeners, const struct door_calls *calls,
-                       void *context)
+struct listener_thread *listener_thread_start(const struct listeners *listeners,
+                                              const struct listener_calls *calls, void *context)
 {
-    struct door *d = check_calloc(1, sizeof *d);
-    d->listeners = *listeners;
-    d->calls = *calls;
-    d->context = context;
-    d->epoll = epoll_create1(EPOLL_CLOEXEC);
-    d->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (start(d))
-        return d;
-    release(d);
+    struct listener_thread *t = check_calloc(1, sizeof *t);
+    t->listeners = *listeners;
+    t->calls = *calls;
+    t->context = context;
+    t->epoll = epoll_create1(EPOLL_CLOEXEC);
+    t->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (start(t))
+        return t;
+    release(t);
     return NULL;
 }
 
-void door_close(struct door *d)
+void listener_thread_stop(struct listener_thread *t)
 {
-    if (d == NULL)
+    if (t == NULL)
         return;
-    CHECK(eventfd_write(d->stop, 1) == 0);
-    CHECK(pthread_join(d->thread, NULL) == 0);
-    listeners_close(&d->listeners);
-    release(d);
+    CHECK(eventfd_write(t->stop, 1) == 0);
+    CHECK(pthread_join(t->thread, NULL) == 0);
+    listeners_close(&t->listeners);
+    release(t);
 }

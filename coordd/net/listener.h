@@ -20,9 +20,9 @@ enum {
     LISTENER_QUIET_MS = 60000, /* between two words about that */
 };
 
-struct door;
+struct listener_thread;
 
-struct door_calls {
+struct listener_calls {
     /* Takes over a connected socket, which connection_find knows. */
     void (*pass)(void *context, int fd);
     /* There are too few descriptors for new connections: told at once, then each
@@ -34,9 +34,9 @@ struct door_calls {
 
 /* Takes the listeners over, and begins. All calls come from a thread of its own. NULL:
  * the system gives no thread, or no descriptor; then the listeners are still the caller's. */
-struct door *door_open(const struct listeners *listeners, const struct door_calls *calls,
-                       void *context);
+struct listener_thread *listener_thread_start(const struct listeners *listeners,
+                                              const struct listener_calls *calls, void *context);
 /* Nobody listens any more, and no call comes. Accepts NULL. */
-void door_close(struct door *door);
+void listener_thread_stop(struct listener_thread *t);
 
 #endif

@@ -39,7 +39,7 @@ struct rpc_tag {
 };
 
 struct link;
-struct door;
+struct listener_thread;
 struct tls_dial;
 
 /* Another member, as this one reaches it. */
@@ -108,7 +108,7 @@ struct port {
     grpc_completion_queue *queue; /* owned */
     struct port_server servers[SERVERS_COUNT];
     grpc_server_credentials *insecure; /* owned */
-    struct door *door;                 /* owned: connections come from there */
+    struct listener_thread *door;      /* owned: connections come from there */
     atomic_bool files_short;           /* as it says, and nobody was told yet */
     struct admission admission;
     struct connection_counts counts;

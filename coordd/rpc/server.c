@@ -222,15 +222,15 @@ static void start_server(struct port *port, int kind)
 
 static enum rpc_result begin(struct port *port, struct listeners *listeners, char *why)
 {
-    const struct door_calls calls = {.pass = take_connection,
-                                     .is_short = note_shortage,
-                                     .refused = note_refusal,
-                                     .admission = port->admission};
+    const struct listener_calls calls = {.pass = take_connection,
+                                         .is_short = note_shortage,
+                                         .refused = note_refusal,
+                                         .admission = port->admission};
     /* Shows intake.c where gRPC polls, before there is any socket. */
     CHECK(rpc_next_completion(port, 0) == NULL);
     port->number = listeners->port;
     port->addresses = listeners->addresses;
-    port->door = door_open(listeners, &calls, port);
+    port->door = listener_thread_start(listeners, &calls, port);
     if (port->door != NULL)
         return RPC_OK;
     listeners_close(listeners);
@@ -340,7 +340,7 @@ void port_stop(struct port *port)
     for (uint32_t i = 0; i < port->cells_count; i++)
         CHECK(port->cells[i].rpc == NULL);
     port->stopping = true;
-    door_close(port->door);
+    listener_thread_stop(port->door);
     for (struct port_server *s = port->servers; s < port->servers + SERVERS_COUNT; s++) {
         s->down_tag.done = server_down;
         grpc_server_shutdown_and_notify(s->server, port->queue, &s->down_tag);

@@ -28,7 +28,7 @@ enum {
 static const char preface[] = HTTP2_PREFACE;
 
 struct fixture {
-    struct door *door;
+    struct listener_thread *listener;
     uint16_t port;
     atomic_int passed, shortages;
     atomic_bool stalled; /* the listener's thread stays in on_pass */
@@ -54,14 +54,14 @@ static void on_shortage(void *context)
 static void fixture_open(struct fixture *f)
 {
     char address[32], why[RPC_WHY_BYTES];
-    const struct door_calls calls = {.pass = on_pass, .is_short = on_shortage};
+    const struct listener_calls calls = {.pass = on_pass, .is_short = on_shortage};
     struct listeners listeners;
     memset(f, 0, sizeof *f);
     f->port = (uint16_t)ports_free(1);
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", f->port);
     CHECK(listeners_open(address, &listeners, why) == RPC_OK);
-    f->door = door_open(&listeners, &calls, f);
-    CHECK(f->door != NULL);
+    f->listener = listener_thread_start(&listeners, &calls, f);
+    CHECK(f->listener != NULL);
 }
 
 static int caller(const struct fixture *f, uint32_t from)
@@ -108,7 +108,7 @@ static void test_listener__who_speaks_http2_is_passed_on(void)
     CU_ASSERT_TRUE(comes_to(&f.passed, 2));
     (void)close(at_once);
     (void)close(in_pieces);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 static void test_listener__who_speaks_something_else_is_hung_up_on(void)
@@ -123,7 +123,7 @@ static void test_listener__who_speaks_something_else_is_hung_up_on(void)
         (void)close(fd);
     }
     CU_ASSERT_EQUAL(atomic_load(&f.passed), 0);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 static void test_listener__who_says_nothing_is_hung_up_on(void)
@@ -135,7 +135,7 @@ static void test_listener__who_says_nothing_is_hung_up_on(void)
     CU_ASSERT_FALSE(is_hung_up_on(fd, LISTENER_SILENT_MS / 5));
     CU_ASSERT_TRUE(is_hung_up_on(fd, WAIT_MS_MAX));
     (void)close(fd);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 /* As after SIGSTOP, the thread sees the expired deadline before it sees the event. */
@@ -153,7 +153,7 @@ static void test_listener__a_preface_sent_during_a_stall_is_accepted(void)
     CU_ASSERT_TRUE(comes_to(&f.passed, 2));
     (void)close(waiting);
     (void)close(stalling);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 /* Of many silent ones the oldest goes, but not for the crowd of somebody else. */
@@ -176,7 +176,7 @@ static void test_listener__a_crowd_of_silent_ones_keeps_nobody_out(void)
     (void)close(neighbour);
     for (int i = 0; i < LISTENER_SILENT_MAX; i++)
         (void)close(crowd[i]);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 /* Which is what is left for members and files. */
@@ -203,7 +203,7 @@ static void test_listener__the_last_descriptors_are_not_for_clients(void)
     (void)close(next);
     (void)close(refused);
     (void)close(fd);
-    door_close(f.door);
+    listener_thread_stop(f.listener);
 }
 
 static void test_listener__a_certificate_gives_a_name_or_a_reason(void)
