@@ -46,12 +46,12 @@ static void unpin_ended(const struct job *job, struct pid_set *pins)
 
 void descendants_find(struct descendants *d, int64_t until_ns)
 {
-    *d = (struct descendants){.census.list = BUFFER_INIT};
+    *d = (struct descendants){.processes.entries = BUFFER_INIT};
     if (!has_children())
         return;
-    process_list_init(&d->census);
-    d->census.until_ns = until_ns;
-    process_list_add_descendants(&d->census);
+    process_list_init(&d->processes);
+    d->processes.until_ns = until_ns;
+    process_list_add_descendants(&d->processes);
 }
 
 static void recognize(struct process *p, const struct process *parent, const struct job *job)
@@ -75,12 +75,12 @@ static bool belongs(const struct process *p, const struct process *parent, const
 }
 
 /* True if it added any. An orphan may be listed before the process that attaches its session. */
-static bool add_to_job(const struct census *c, struct job *job)
+static bool add_to_job(const struct process_list *list, struct job *job)
 {
     struct process *p;
     bool added = false;
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
-        if (!p->is_in_job && !p->is_exempt && belongs(p, census_at(c, p->parent), job)) {
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++) {
+        if (!p->is_in_job && !p->is_exempt && belongs(p, process_list_at(list, p->parent), job)) {
             p->is_in_job = added = true;
             pid_set_add(&job->sessions, p->session);
         }
@@ -99,18 +99,18 @@ static bool is_awaited(const struct process *p)
 
 void descendants_sort(struct descendants *d, struct job *job, bool is_ending)
 {
-    const struct census *c = &d->census;
+    const struct process_list *list = &d->processes;
     struct process *p;
-    if (!c->has_gaps) /* else the parent that attaches a session may be missing */
+    if (!list->has_gaps) /* else the parent that attaches a session may be missing */
         pid_set_release(&job->sessions);
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++)
-        recognize(p, census_at(c, p->parent), job);
-    while (add_to_job(c, job))
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++)
+        recognize(p, process_list_at(list, p->parent), job);
+    while (add_to_job(list, job))
         continue;
     unpin_ended(job, &job->pinned);
     unpin_ended(job, &job->hung_up);
-    d->are_dead = !c->has_gaps;
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+    d->are_dead = !list->has_gaps;
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++) {
         if (p->is_guardian && is_awaited(p) && is_ending)
             kill(p->pid, SIGCONT);
         d->are_dead &= !is_awaited(p);
@@ -127,7 +127,7 @@ pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped)
 {
     const struct process *p;
     pid_t survivor = 0;
-    for (size_t i = 0; (p = census_at(&d->census, i)) != NULL; i++) {
+    for (size_t i = 0; (p = process_list_at(&d->processes, i)) != NULL; i++) {
         if (!descendant_is_signalled(p) || p->group == skipped || p->pid == skipped)
             continue;
         if (number == SIGKILL && descendant_owns_group(p))
@@ -148,18 +148,18 @@ bool descendant_owns_group(const struct process *p)
 
 bool descendants_kill_session(pid_t guardian)
 {
-    struct census c;
+    struct process_list list;
     const struct process *p;
-    process_list_init(&c);
-    process_list_add_matching(&c, getsid, guardian);
-    bool are_dead = !c.has_gaps, is_reused = false;
-    for (size_t i = 0; (p = census_at(&c, i)) != NULL; i++)
+    process_list_init(&list);
+    process_list_add_matching(&list, getsid, guardian);
+    bool are_dead = !list.has_gaps, is_reused = false;
+    for (size_t i = 0; (p = process_list_at(&list, i)) != NULL; i++)
         is_reused |= p->pid == guardian && !p->is_dead;
-    for (size_t i = 0; !is_reused && (p = census_at(&c, i)) != NULL; i++) {
+    for (size_t i = 0; !is_reused && (p = process_list_at(&list, i)) != NULL; i++) {
         if (p->session == guardian && p->group > 1)
             kill(-p->group, SIGKILL);
         are_dead &= p->is_dead;
     }
-    census_release(&c);
+    process_list_release(&list);
     return are_dead;
 }

@@ -27,12 +27,12 @@ void job_release(struct job *job);
 void job_pin(const struct job *job, struct pid_set *pins);
 
 struct descendants {
-    struct census census; /* parents first */
-    bool are_dead;        /* those of the job; false while that is uncertain */
+    struct process_list processes; /* parents first */
+    bool are_dead;                 /* those of the job; false while that is uncertain */
 };
 
 /* For a subreaper that reaps its children between calls. The search stops at `until_ns` of
- * CLOCK_BOOTTIME. census_release follows. */
+ * CLOCK_BOOTTIME. process_list_release follows. */
 void descendants_find(struct descendants *d, int64_t until_ns);
 /* Decides which of them belong to the job. The functions below need that. With `is_ending`,
  * stopped nested guardians are continued. */

@@ -80,13 +80,13 @@ bool group_is_dead(pid_t group)
 {
     if (is_gone(group))
         return true;
-    struct census c;
-    process_list_init(&c);
-    process_list_add_matching(&c, getpgid, group);
+    struct process_list list;
+    process_list_init(&list);
+    process_list_add_matching(&list, getpgid, group);
     bool shows_all = access("/proc/1/stat", R_OK) == 0; /* it may hide other users' processes */
-    bool is_dead = shows_all && census_at(&c, 0) != NULL;
-    for (size_t i = 0; is_dead && census_at(&c, i) != NULL; i++)
-        is_dead = census_at(&c, i)->is_dead;
-    census_release(&c);
+    bool is_dead = shows_all && process_list_at(&list, 0) != NULL;
+    for (size_t i = 0; is_dead && process_list_at(&list, i) != NULL; i++)
+        is_dead = process_list_at(&list, i)->is_dead;
+    process_list_release(&list);
     return is_dead;
 }

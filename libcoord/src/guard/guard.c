@@ -140,11 +140,11 @@ static void spare_present_descendants(struct job *job)
     struct descendants d;
     const struct process *p;
     descendants_find(&d, NEVER_NS);
-    for (size_t i = 0; (p = census_at(&d.census, i)) != NULL; i++) {
+    for (size_t i = 0; (p = process_list_at(&d.processes, i)) != NULL; i++) {
         pid_set_add(&job->daemons, p->session);
         pid_set_add(&job->daemons, p->pid); /* it may yet call setsid */
     }
-    census_release(&d.census);
+    process_list_release(&d.processes);
 }
 
 int guard_start(struct guard *ret, char *const *argv, const coord_command_options *options,
@@ -210,14 +210,14 @@ static bool kill_adopted(struct guard *guard)
     guard->job.spared_group = getpgrp();
     descendants_find(&d, NEVER_NS);
     descendants_sort(&d, &guard->job, true);
-    for (size_t i = 0; (p = census_at(&d.census, i)) != NULL;
+    for (size_t i = 0; (p = process_list_at(&d.processes, i)) != NULL;
          i++) /* also those the kernel killed */
         if (descendant_is_signalled(p) && p->session != guard->job.session)
             note_killed(guard, p->session, p->name);
     pid_t survivor = descendants_signal(&d, SIGKILL, -1);
     if (survivor != 0)
         atomic_store(&guard->survivor, survivor);
-    census_release(&d.census);
+    process_list_release(&d.processes);
     child_reap_others(0);
     return d.are_dead;
 }

@@ -99,10 +99,10 @@ static void report_survivor(struct guardian *g, pid_t pid)
     say(GUARD_REPORT_SURVIVOR + pid);
 }
 
-static void report_killed(struct guardian *g, const struct census *c)
+static void report_killed(struct guardian *g, const struct process_list *c)
 {
     const struct process *p;
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+    for (size_t i = 0; (p = process_list_at(c, i)) != NULL; i++) {
         if (!descendant_is_signalled(p) || p->is_dead || p->session == g->job.session ||
             pid_set_has(&g->named, p->session) || g->named_count == COORD_KILLED_SESSIONS_MAX)
             continue;
@@ -130,12 +130,12 @@ static bool child_is_zombie(const struct guardian *g)
 }
 
 /* If we are killed, the holder spares these sessions and kills all other descendants. */
-static void note_daemons(struct guardian *g, const struct census *c, bool forgets)
+static void note_daemons(struct guardian *g, const struct process_list *c, bool forgets)
 {
     struct pid_set found = {BUFFER_INIT}, *known = &g->job.daemons;
     const struct process *p;
     pid_t session;
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+    for (size_t i = 0; (p = process_list_at(c, i)) != NULL; i++) {
         if (p->is_in_job)
             continue;
         if (!pid_set_has(known, p->session))
@@ -158,7 +158,8 @@ static void note_daemons(struct guardian *g, const struct census *c, bool forget
     pid_set_release(&found);
 }
 
-/* However large the job is, the search ends when the next signal is due. census_release follows. */
+/* However large the job is, the search ends when the next signal is due. process_list_release
+ * follows. */
 static void search(struct guardian *g, struct descendants *d)
 {
     struct job *job = &g->job;
@@ -172,15 +173,15 @@ static void search(struct guardian *g, struct descendants *d)
      */
     g->launchers.command_was_killed = g->ended && code_is_signal(g->code) &&
                                       !(g->was_told && is_request_to_end(g->code - CODE_SIGNAL));
-    launchers_pin_orphans(&g->launchers, &d->census, job);
+    launchers_pin_orphans(&g->launchers, &d->processes, job);
     job->is_closed |= is_interrupted; /* the key may have ended parents already */
     descendants_sort(d, job, g->ended || g->lost || g->killing);
     if (is_interrupted)
         job_pin(job, &job->pinned);
-    note_daemons(g, &d->census, !job->is_closed && !d->census.has_gaps);
+    note_daemons(g, &d->processes, !job->is_closed && !d->processes.has_gaps);
     job->is_closed = was_closed;
     if (!job->is_closed)
-        launchers_note(&g->launchers, &d->census, job);
+        launchers_note(&g->launchers, &d->processes, job);
 }
 
 /* So the kernel ends them even if the holder and its witness are killed with us. A nested
@@ -190,10 +191,11 @@ static void tie_new_groups(struct guardian *g)
     struct descendants d;
     const struct process *p;
     search(g, &d);
-    for (size_t i = 0; (p = census_at(&d.census, i)) != NULL && census_has_time(&d.census); i++)
+    for (size_t i = 0;
+         (p = process_list_at(&d.processes, i)) != NULL && process_list_has_time(&d.processes); i++)
         if (p->is_in_job && !p->is_nested && p->group != g->child && descendant_owns_group(p))
             (void)group_tie_to_us(&g->ties, p->group, p->is_guardian ? SIGCONT : SIGKILL);
-    census_release(&d.census);
+    process_list_release(&d.processes);
 }
 
 /* From now on nothing leaves the job. */
@@ -213,12 +215,12 @@ static void ask_all_to_end(struct guardian *g)
     struct descendants d;
     search(g, &d);
     job_pin(&g->job, &g->job.pinned);
-    report_killed(g, &d.census);
+    report_killed(g, &d.processes);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         signal_all(g, numbers[i]);
         descendants_signal(&d, numbers[i], g->child);
     }
-    census_release(&d.census);
+    process_list_release(&d.processes);
 }
 
 /* The signal may end launchers, even with the code 0. HUP and QUIT may also mean a reload. */
@@ -309,10 +311,10 @@ static bool is_over(struct guardian *g)
     struct descendants d;
     search(g, &d);
     if (g->killing) {
-        report_killed(g, &d.census);
+        report_killed(g, &d.processes);
         report_survivor(g, descendants_signal(&d, SIGKILL, -1));
     }
-    census_release(&d.census);
+    process_list_release(&d.processes);
     return g->dead && d.are_dead;
 }
 

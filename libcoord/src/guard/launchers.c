@@ -78,12 +78,12 @@ static bool is_unseen_child(const struct process *p, const struct launcher *l,
            !pid_set_has(&job->sessions, p->session) && !pid_set_has(&job->daemons, p->session);
 }
 
-static void judge_orphans(struct launchers *all, struct launcher *l, const struct census *c,
-                          struct job *job)
+static void judge_orphans(struct launchers *all, struct launcher *l,
+                          const struct process_list *list, struct job *job)
 {
     const struct process *p;
     bool stay = was_killed(all, l);
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++) {
         if (is_unseen_child(p, l, job))
             pid_set_add(&l->children, p->pid);
         if (stay && pid_set_has(&l->children, p->pid))
@@ -91,7 +91,7 @@ static void judge_orphans(struct launchers *all, struct launcher *l, const struc
     }
 }
 
-void launchers_pin_orphans(struct launchers *all, const struct census *c, struct job *job)
+void launchers_pin_orphans(struct launchers *all, const struct process_list *list, struct job *job)
 {
     int64_t now = kernel_clock_ns(CLOCK_BOOTTIME);
     for (size_t i = all->count; i-- > 0;) {
@@ -102,7 +102,7 @@ void launchers_pin_orphans(struct launchers *all, const struct census *c, struct
         if (l->forget_ns == 0 || exists(l->pid)) /* a zombie has no status yet */
             l->forget_ns = now + ms_to_ns(REMEMBER_MS);
         if (now < l->forget_ns)
-            judge_orphans(all, l, c, job);
+            judge_orphans(all, l, list, job);
         else
             forget(all, l);
     }
@@ -129,12 +129,12 @@ static struct launcher *add(struct launchers *all, pid_t pid)
     return &all->list[all->count++];
 }
 
-void launchers_note(struct launchers *all, const struct census *c, const struct job *job)
+void launchers_note(struct launchers *all, const struct process_list *list, const struct job *job)
 {
     const struct process *p;
     struct launcher *l;
-    for (size_t i = 0; (p = census_at(c, i)) != NULL; i++) {
-        const struct process *parent = census_at(c, p->parent);
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++) {
+        const struct process *parent = process_list_at(list, p->parent);
         if (!p->is_in_job) {
             if (!p->is_dead && (l = find(all, p->pid)) != NULL)
                 forget(all, l);

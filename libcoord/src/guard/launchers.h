@@ -28,8 +28,8 @@ struct launchers {
 /* Whether an exit code, as a shell reports it, stands for a signal. */
 bool code_is_signal(int code);
 /* Before descendants_sort: pins the sessions of the processes that a signal has orphaned. */
-void launchers_pin_orphans(struct launchers *all, const struct census *c, struct job *job);
+void launchers_pin_orphans(struct launchers *all, const struct process_list *list, struct job *job);
 /* After descendants_sort: notes the launchers of the job, and forgets those that have left it. */
-void launchers_note(struct launchers *all, const struct census *c, const struct job *job);
+void launchers_note(struct launchers *all, const struct process_list *list, const struct job *job);
 
 #endif

@@ -28,28 +28,29 @@ struct process {
     bool is_exempt; /* never part of a job */
 };
 
-struct census {
+struct process_list {
     struct process self;
-    size_t depth;       /* of our namespace below that of /proc */
-    struct buffer list; /* of struct process */
-    int64_t until_ns;   /* of CLOCK_BOOTTIME; reading stops then, and leaves gaps */
-    bool has_gaps;      /* something could not be read, as for lack of descriptors */
+    size_t depth;          /* of our namespace below that of /proc */
+    struct buffer entries; /* of struct process */
+    int64_t until_ns;      /* of CLOCK_BOOTTIME; reading stops then, and leaves gaps */
+    bool has_gaps;         /* something could not be read, as for lack of descriptors */
 };
 
 /* Starts with an empty list. */
-void process_list_init(struct census *c);
-void census_release(struct census *c);
+void process_list_init(struct process_list *list);
+void process_list_release(struct process_list *list);
 /* False from until_ns on. */
-bool census_has_time(struct census *c);
+bool process_list_has_time(struct process_list *list);
 /* NULL beyond the end. Borrowed until the next addition. */
-struct process *census_at(const struct census *c, size_t index);
+struct process *process_list_at(const struct process_list *list, size_t index);
 
 /* Adds each process for which `id_of`, such as getsid or getpgid, returns `id`. */
-void process_list_add_matching(struct census *c, pid_t (*id_of)(pid_t), pid_t id);
+void process_list_add_matching(struct process_list *list, pid_t (*id_of)(pid_t), pid_t id);
 /* The same for two ids, in one pass. */
-void process_list_add_either(struct census *c, pid_t (*id_of)(pid_t), pid_t id, pid_t other);
+void process_list_add_either(struct process_list *list, pid_t (*id_of)(pid_t), pid_t id,
+                             pid_t other);
 /* Adds our descendants to an empty list, parents first. Only for a process that has children. */
-void process_list_add_descendants(struct census *c);
+void process_list_add_descendants(struct process_list *list);
 
 /* Since boot; 0 if /proc hides it. This call can block. */
 uint64_t process_list_start_ticks(const struct process *p);

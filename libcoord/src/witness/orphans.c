@@ -10,25 +10,25 @@
 
 void orphans_describe_origin(char ret[ORPHANS_ORIGIN_BYTES])
 {
-    struct census c;
-    process_list_init(&c);
-    snprintf(ret, ORPHANS_ORIGIN_BYTES, "%d %d %" PRIu64, c.self.pid, c.self.session,
-             process_list_start_ticks(&c.self));
-    census_release(&c);
+    struct process_list list;
+    process_list_init(&list);
+    snprintf(ret, ORPHANS_ORIGIN_BYTES, "%d %d %" PRIu64, list.self.pid, list.self.session,
+             process_list_start_ticks(&list.self));
+    process_list_release(&list);
 }
 
 static bool finds_none(const struct process *holder, uint64_t start_ticks)
 {
-    struct census c;
+    struct process_list list;
     const struct process *p;
-    process_list_init(&c);
+    process_list_init(&list);
     /* It may have called setsid later. */
-    process_list_add_either(&c, getsid, holder->session, holder->pid);
-    bool none = !c.has_gaps && process_list_start_ticks(&c.self) != 0;
-    for (size_t i = 0; none && (p = census_at(&c, i)) != NULL; i++)
-        none = p->is_dead || p->listed_parent != c.self.listed_parent ||
+    process_list_add_either(&list, getsid, holder->session, holder->pid);
+    bool none = !list.has_gaps && process_list_start_ticks(&list.self) != 0;
+    for (size_t i = 0; none && (p = process_list_at(&list, i)) != NULL; i++)
+        none = p->is_dead || p->listed_parent != list.self.listed_parent ||
                process_list_start_ticks(p) < start_ticks;
-    census_release(&c);
+    process_list_release(&list);
     return none;
 }
 
