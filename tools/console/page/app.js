@@ -36,7 +36,7 @@ function showHealth(tone, text) {
   if ($("#health").textContent !== text) $("#health").textContent = text;
 }
 
-async function takePulse() {
+async function fetchSample() {
   Object.assign(state, await get("pulse"));
   const { status, findings, rates, time_ms: at } = state.pulse;
   if (rates) state.samples = [...state.samples.filter((s) => at - s.at < CHART_MS_MAX), { at, ...rates }];
@@ -70,7 +70,7 @@ async function refresh() {
   const began = performance.now();
   try {
     if (!state.pulse || (!state.paused && !document.hidden)) {
-      await takePulse();
+      await fetchSample();
       await draw();
     }
   } catch (error) {
