@@ -79,8 +79,8 @@ static void follow(struct relay *r, const char *address, uint32_t member)
     struct conn *server = conn_get(r->client, address);
     if (server == NULL || !lacks_uplink(r) || all.opening || all.suspect)
         return;
-    const struct conn *gateway = route_remembered(server, ROUTE_CALL);
-    r->search.tries_left = (gateway != NULL ? gateway : server)->is_proxy ? PROXY_TRIES_MAX : 0;
+    const struct conn *forwarder = route_remembered(server, ROUTE_CALL);
+    r->search.tries_left = (forwarder != NULL ? forwarder : server)->is_proxy ? PROXY_TRIES_MAX : 0;
     uplink_open(r, server, member);
 }
 

@@ -71,7 +71,7 @@ struct connection {
 struct uplink {
     struct relay *relay;
     struct list link;             /* in relay.uplinks */
-    struct conn *target, *server; /* the leader; the same, or the gateway to it */
+    struct conn *target, *server; /* the leader; the same, or the forwarder to it */
     uint32_t member, channel;
     struct stream *stream; /* owned; NULL once dropped, and the end of the stream frees the rest */
     struct avl connections;

@@ -253,14 +253,14 @@ void uplink_open(struct relay *r, struct conn *target, uint32_t member)
                                               .message = on_message,
                                               .end = on_end};
     Coord__V1__ZooKeeperRequest first = COORD__V1__ZOO_KEEPER_REQUEST__INIT;
-    struct conn *gateway = route_remembered(target, ROUTE_CALL);
+    struct conn *forwarder = route_remembered(target, ROUTE_CALL);
     struct uplink *u = check_malloc(sizeof *u);
     *u = (struct uplink){.relay = r,
                          .target = target,
-                         .server = gateway != NULL ? gateway : target,
+                         .server = forwarder != NULL ? forwarder : target,
                          .member = member,
                          .probed_ns = now_ns()};
-    u->stream = conn_call(u->server, gateway != NULL ? target : NULL, &calls, u, &u->channel);
+    u->stream = conn_call(u->server, forwarder != NULL ? target : NULL, &calls, u, &u->channel);
     list_append(&r->uplinks, &u->link);
     r->counters.streams_count++;
     timer_init(&u->timer, &r->poller->timers, on_timer, NULL);

@@ -44,7 +44,7 @@ enum {
     STATUS_WAIT_MS = 2000,           /* for one member to tell its status */
     CONN_TRUSTED_MS = 2000,          /* so long a new connection is not given up for silence */
     CONN_SILENCE_MS = 1000,          /* nor one on which calls have been waiting for less */
-    CONN_DIRECT_MS = 250,            /* for a member's own address, before a gateway is asked */
+    CONN_DIRECT_MS = 250,            /* for a member's own address, before a forwarder is asked */
     SPARES_MAX = 8,                  /* of one server; a further one replaces the oldest */
     CALLBACKS_AWAITED_MS = 500,      /* so long an answer waits for events before it */
     CALLBACKS_UNAWAITED_MS = 60000,  /* and if that was in vain, none does for so long */
@@ -205,10 +205,10 @@ struct conn {
     int64_t failure_ns;
     struct spares spares;
     atomic_uint superseded; /* the last channel that was silent while a spare was not */
-    bool forwards;          /* it has been a session's gateway, so it forwards `keepalive` too */
+    bool forwards;          /* it has been a session's forwarder, so it forwards `keepalive` too */
     /* route.c */
     atomic_bool is_mapped; /* a port mapping leads from this member's address to another member */
-    atomic_int_least64_t forwarded_ns; /* when it last answered through a gateway */
+    atomic_int_least64_t forwarded_ns; /* when it last answered through a forwarder */
     atomic_int_least64_t probe_ns;
     atomic_uint probes_count;
 };
@@ -267,7 +267,7 @@ void spares_back_up(struct conn *c);
 /* A channel has become ready, or was dropped. In the polling thread, or with conn.mutex. */
 void spares_wake(struct conn *c);
 
-/* The client has a proxy among its endpoints, or has needed a gateway. */
+/* The client has a proxy among its endpoints, or has needed a forwarder. */
 bool proxy_is_used(const struct coord_client *c);
 /* After the member list has changed. client.mutex is held. */
 void proxies_mark(struct coord_client *c);
@@ -351,7 +351,7 @@ struct coord_client {
     struct list_version members; /* from which the others are */
     atomic_uint round_trip_ms;   /* measured by discovery; 0 for a nearby cell */
     atomic_bool has_proxy;
-    struct conn *_Atomic gateway;          /* the last that has forwarded for it, or NULL */
+    struct conn *_Atomic forwarder;        /* the last that has forwarded for it, or NULL */
     atomic_int_least64_t members_until_ns; /* proxy.c; 0: no member's address has failed */
     struct conn *named_leader;             /* unreached.c */
     int64_t named_leader_ns;

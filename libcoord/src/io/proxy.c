@@ -31,13 +31,13 @@ void proxies_mark(struct coord_client *c)
 
 bool proxy_is_used(const struct coord_client *c)
 {
-    return c->has_proxy || c->gateway != NULL;
+    return c->has_proxy || c->forwarder != NULL;
 }
 
 int64_t proxy_member_deadline(struct conn *conn)
 {
     struct coord_client *c = conn->client;
-    if (!proxy_is_used(c) || conn->is_proxy || conn == c->gateway)
+    if (!proxy_is_used(c) || conn->is_proxy || conn == c->forwarder)
         return NEVER_NS;
     int_least64_t until_ns = 0;
     int64_t first_ns = now_ns() + ms_to_ns(CONN_DIRECT_MS + 3 * (int64_t)c->round_trip_ms);
@@ -48,7 +48,7 @@ int64_t proxy_member_deadline(struct conn *conn)
 
 void proxy_member_reached(struct conn *conn)
 {
-    if (!conn->is_proxy && conn != conn->client->gateway &&
+    if (!conn->is_proxy && conn != conn->client->forwarder &&
         atomic_load(&conn->client->members_until_ns) != 0)
         atomic_store(&conn->client->members_until_ns, 0);
 }

@@ -18,19 +18,19 @@ static bool can_be_forwarded_to(struct conn *member, enum route_user user)
 }
 
 /* On a server's UNIX socket a client shows no certificate. */
-static bool keeps_identity(const struct conn *gateway)
+static bool keeps_identity(const struct conn *forwarder)
 {
-    return gateway->client->tls == NULL || conn_has_tls(gateway);
+    return forwarder->client->tls == NULL || conn_has_tls(forwarder);
 }
 
 /* It stands, and spares.c replaces a connection to it that is of no use. client.mutex is held. */
-static bool is_only_balancer(const struct conn *gateway)
+static bool is_only_balancer(const struct conn *forwarder)
 {
-    return gateway->client->given_count == 1 && proxy_is_only_way(gateway) &&
-           gateway->failure_ns <= gateway->heard_ns;
+    return forwarder->client->given_count == 1 && proxy_is_only_way(forwarder) &&
+           forwarder->failure_ns <= forwarder->heard_ns;
 }
 
-static struct conn *choose_gateway(struct conn *member, enum route_user user)
+static struct conn *choose_forwarder(struct conn *member, enum route_user user)
 {
     struct coord_client *c = member->client;
     struct conn *best = NULL;
@@ -43,7 +43,7 @@ static struct conn *choose_gateway(struct conn *member, enum route_user user)
             keeps_identity(other))
             best = other;
     }
-    struct conn *last = c->gateway;
+    struct conn *last = c->forwarder;
     if (can && best == NULL && last != NULL && last != member &&
         (user == ROUTE_CALL || is_only_balancer(last)))
         best = last;
@@ -53,12 +53,12 @@ static struct conn *choose_gateway(struct conn *member, enum route_user user)
 
 struct conn *route_remembered(struct conn *member, enum route_user user)
 {
-    const struct conn *last = member->client->gateway;
+    const struct conn *last = member->client->forwarder;
     if (member->forwarded_ns > member->heard_ns)
         route_probe(member);
     else if (member->heard_ns != 0 || last == NULL || !proxy_is_only_way(last))
         return member->is_mapped ? member : NULL;
-    return choose_gateway(member, user);
+    return choose_forwarder(member, user);
 }
 
 int64_t route_wait_until(struct conn *member)
@@ -73,7 +73,7 @@ int64_t route_wait_until(struct conn *member)
 struct conn *route_after_wait(struct conn *member, struct stream *direct, enum route_user user)
 {
     enum stream_reach enough = proxy_is_used(member->client) ? REACH_SERVER : REACH_SOCKET;
-    return stream_reach(direct) < enough ? choose_gateway(member, user) : NULL;
+    return stream_reach(direct) < enough ? choose_forwarder(member, user) : NULL;
 }
 
 bool route_was_declined(struct stream *s)
@@ -85,12 +85,12 @@ bool route_was_declined(struct stream *s)
 struct conn *route_after_end(struct conn *member, struct stream *direct, enum route_user user)
 {
     bool is_elsewhere = route_was_declined(direct) && stream_cause(direct) != CAUSE_OUTDATED;
-    return is_elsewhere ? choose_gateway(member, user) : NULL;
+    return is_elsewhere ? choose_forwarder(member, user) : NULL;
 }
 
-void route_worked(struct conn *member, struct conn *gateway)
+void route_worked(struct conn *member, struct conn *forwarder)
 {
-    if (member == gateway)
+    if (member == forwarder)
         return;
     if (member->forwarded_ns <= member->heard_ns) {
         member->probes_count = 0;
@@ -98,13 +98,13 @@ void route_worked(struct conn *member, struct conn *gateway)
     }
     member->forwarded_ns = now_ns();
     member->failed_ns = 0;
-    member->client->gateway = gateway;
+    member->client->forwarder = forwarder;
     (void)proxy_member_deadline(member); /* the other members are probably out of reach too */
 }
 
-void route_begin_through(struct conn *leader, struct conn *gateway)
+void route_begin_through(struct conn *leader, struct conn *forwarder)
 {
-    route_worked(leader, gateway);
+    route_worked(leader, forwarder);
     pthread_mutex_lock(&leader->client->mutex);
     leader->client->leader = leader;
     pthread_mutex_unlock(&leader->client->mutex);
@@ -130,7 +130,8 @@ void route_dead_end(const struct unary_way *way)
     route_failed(way->target);
 }
 
-/* No stream keeps a gateway's connection open between two calls, and conn_leads would close it. */
+/* No stream keeps a forwarder's connection open between two calls, and conn_leads would close it.
+ */
 void route_leads(const struct unary_way *way)
 {
     conn_begun(way->server, way->channel);
@@ -152,7 +153,7 @@ static void on_probed(void *context)
     struct probe *p = context;
     if (p->found.answer != NULL && p->client->is_short_lived) {
         pthread_mutex_lock(&p->client->mutex);
-        client_wake_sessions(p->client); /* they leave the gateway */
+        client_wake_sessions(p->client); /* they leave the forwarder */
         pthread_mutex_unlock(&p->client->mutex);
     }
     coord__v1__answer__free_unpacked(p->found.answer, NULL);

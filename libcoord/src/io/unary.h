@@ -37,7 +37,7 @@ struct unary_search {
     /* Returns NULL if the answer is acceptable, else the reason. Without it, any is. */
     const char *(*refuses)(const Coord__V1__Answer *answer);
     const char *only; /* the one address to ask instead of the endpoints, or NULL */
-    bool is_direct;   /* takes no gateway (route.h) */
+    bool is_direct;   /* takes no forwarder (route.h) */
     bool finds_cell;  /* does not wait for the cell to be found */
     bool redials;     /* a server that turns the call away gets a new connection for the next */
     /* With `only`: the caller goes on to other servers by itself, as a session does. So the call
