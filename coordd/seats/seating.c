@@ -17,8 +17,8 @@
 #include "coordd/os/scope.h"
 #include "coordd/os/thread.h"
 #include "coordd/replica/member_policy.h"
-#include "coordd/seats/claim.h"
 #include "coordd/seats/directory.h"
+#include "coordd/seats/epoch_claim.h"
 #include "coordd/seats/health.h"
 #include "coordd/seats/later_epoch.h"
 #include "coordd/seats/order.h"
@@ -62,7 +62,7 @@ struct seating {
     struct seat seat;
     struct pass pass;
     struct order order;
-    struct claim claim;
+    struct epoch_claim claim;
     struct fullest_backup fullest; /* of this seat, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     bool is_called;               /* an empty server has asked since the last pass began */
@@ -276,7 +276,7 @@ static void *run_task(void *context)
 
 static void end(struct seating *m, int status)
 {
-    claim_pause(&m->claim, STANCE_STOPPED);
+    epoch_claim_pause(&m->claim, STANCE_STOPPED);
     m->activity = ENDED;
     if (host_fault(m->host) == 0) /* a halt saves its verdict before the cell ends */
         host_fail(m->host, status);
@@ -315,7 +315,7 @@ static void restart_times(struct seating *m)
 
 static void become_empty(struct seating *m)
 {
-    claim_forget(&m->claim);
+    epoch_claim_forget(&m->claim);
     m->seat.own = (struct seat_report){
         .phase = SEAT_EMPTY,
         .incarnation = random_incarnation(),
@@ -364,7 +364,7 @@ static void become_member(struct seating *m)
     pause_for(m, LOOK_MS);
     m->claim.is_misplaced = m->is_misplaced;
     m->claim.later_epoch = m->later_epoch;
-    claim_begin(&m->claim);
+    epoch_claim_begin(&m->claim);
 }
 
 static int open_host(struct seating *m)
@@ -402,7 +402,7 @@ static bool put_report(void *context, const struct unary_request *request, struc
     Coord__V1__EpochReport standing;
     answer.standing = &standing;
     bool is_empty;
-    if (host_fault(m->host) != 0 || !claim_answer(&m->claim, request, &answer, &is_empty))
+    if (host_fault(m->host) != 0 || !epoch_claim_answer(&m->claim, request, &answer, &is_empty))
         return false;
     m->is_called |= is_empty && request->of_operator && m->seat.on_disk;
     if (has_seats(m) && m->activity != ENDED) {
@@ -433,7 +433,7 @@ static void apply_settings(struct seating *m)
 static void withdraw(struct seating *m, enum epoch_stance stance, const char *why,
                      int (*task)(struct seating *m))
 {
-    claim_pause(&m->claim, stance);
+    epoch_claim_pause(&m->claim, stance);
     host_disconnect(m->host, why);
     port_cell_explain(m->cell, why);
     m->is_open = m->seat.own.leads = false;
@@ -464,15 +464,15 @@ static void retire(struct seating *m, const char *why)
 
 static void follow_claim(struct seating *m, int64_t now_ns)
 {
-    enum epoch_move move = claim_step(&m->claim, now_ns);
+    enum epoch_move move = epoch_claim_step(&m->claim, now_ns);
     int status = COORDD_EXIT_OK;
     if (move == EPOCH_EXIT && !m->config.seating.in_memory)
         retire(m, m->claim.text);
     else if (move != EPOCH_TAKE_STANCE)
         give_up(m, m->claim.text);
-    else if (m->is_open && !claim_votes(&m->claim))
+    else if (m->is_open && !epoch_claim_votes(&m->claim))
         withdraw(m, STANCE_WAITS, m->claim.text, reload);
-    else if (!m->is_open && claim_votes(&m->claim))
+    else if (!m->is_open && epoch_claim_votes(&m->claim))
         status = open_host(m);
     if (status != COORDD_EXIT_OK)
         end(m, status);
@@ -483,7 +483,7 @@ static void follow_claim(struct seating *m, int64_t now_ns)
 void seating_answer(struct seating *m, struct port_cell *cell)
 {
     m->cell = cell;
-    claim_listen(&m->claim, cell);
+    epoch_claim_listen(&m->claim, cell);
     unary_serve(cell, UNARY_SEAT, put_report, m);
 }
 
@@ -611,7 +611,7 @@ static void wait_for_operator(struct seating *m)
 /* All seats are empty, but stale settings may lack those that have the cell. */
 static bool is_overlooking(struct seating *m)
 {
-    const struct epoch_poll_entry *led = claim_find_led(&m->claim);
+    const struct epoch_poll_entry *led = epoch_claim_find_led(&m->claim);
     char text[TEXT_BYTES];
     if (led == NULL)
         return false;
@@ -776,7 +776,7 @@ static void end_pause(struct seating *m, int64_t now_ns)
 int64_t seating_wake_at_ns(const struct seating *m)
 {
     return ns_min(m->activity == PAUSING && has_seats(m) ? m->due_ns : NEVER_NS,
-                  m->claim.has_host ? claim_wake_at_ns(&m->claim) : NEVER_NS);
+                  m->claim.has_host ? epoch_claim_wake_at_ns(&m->claim) : NEVER_NS);
 }
 
 void seating_step(struct seating *m, int64_t now_ns)
@@ -810,7 +810,7 @@ void seating_stop(struct seating *m)
         LOG_ERROR("memory", log_text("text", "the server stops before its directory is written"));
         host_fail(m->host, COORDD_EXIT_OTHER);
     }
-    claim_pause(&m->claim, STANCE_STOPPED);
+    epoch_claim_pause(&m->claim, STANCE_STOPPED);
     m->activity = ENDED;
     if (m->cell != NULL)
         unary_serve(m->cell, UNARY_EXECUTE, NULL, NULL);

@@ -22,7 +22,7 @@ enum {
     VALUE_COPIES = 3, /* that libcoord and gRPC may keep of a candidate's value */
 };
 
-struct claim {
+struct http_claim {
     struct list link;
     char id[CLAIM_ID_DIGITS + 1];
     char *path; /* owned; for the log */
@@ -48,12 +48,12 @@ struct claim {
 
 static struct list claims = {&claims, &claims}, spares = {&spares, &spares};
 
-static struct claim *find(const char *id)
+static struct http_claim *find(const char *id)
 {
     if (strlen(id) != CLAIM_ID_DIGITS)
         return NULL;
     for (struct list *at = claims.next; at != &claims; at = at->next) {
-        struct claim *c = container_of(at, struct claim, link);
+        struct http_claim *c = container_of(at, struct http_claim, link);
         if (web_secret_equals(c->id, id, CLAIM_ID_DIGITS))
             return c->is_closing ? NULL : c;
     }
@@ -62,7 +62,7 @@ static struct claim *find(const char *id)
 
 /* ---- answers ---- */
 
-static enum claim_state state_of(const struct claim *c, int64_t lease_ms)
+static enum claim_state state_of(const struct http_claim *c, int64_t lease_ms)
 {
     if (c->is_lost)
         return CLAIM_LOST;
@@ -95,7 +95,7 @@ static void answer_ended(struct exchange *x)
 
 /* The client counts from before the arrival, so a delay only shortens its belief. The eighth covers
  * a slewed clock at the client. */
-static int64_t promise(struct claim *c, int64_t arrival_ms, int64_t lease_end_ms)
+static int64_t promise(struct http_claim *c, int64_t arrival_ms, int64_t lease_end_ms)
 {
     int64_t end_ms = ms_min(lease_end_ms, arrival_ms + c->ttl_ms);
     c->promised_ms = ms_max(c->promised_ms, end_ms);
@@ -103,7 +103,7 @@ static int64_t promise(struct claim *c, int64_t arrival_ms, int64_t lease_end_ms
 }
 
 /* Answers the request that waits, if there is one. */
-static void answer(struct claim *c)
+static void answer(struct http_claim *c)
 {
     struct exchange *x = c->x;
     if (x == NULL)
@@ -124,7 +124,7 @@ static void answer(struct claim *c)
                  c->lock != NULL && !c->is_lost ? coord_lock_sequencer(c->lock) : NULL, &c->loss);
 }
 
-static bool has_news(const struct claim *c)
+static bool has_news(const struct http_claim *c)
 {
     const struct request *q = &c->x->request;
     enum claim_state state = state_of(c, coord_lock_safe_ms(c->lock));
@@ -138,7 +138,7 @@ static bool has_news(const struct claim *c)
 static void on_closed(void *context, const coord_result *r)
 {
     (void)r;
-    struct claim *c = context;
+    struct http_claim *c = context;
     answer(c);
     wakeup_cancel(&c->wakeup);
     list_remove(&c->link);
@@ -151,14 +151,14 @@ static void on_closed(void *context, const coord_result *r)
 
 static void close_session(void *context, const coord_result *r)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     if (coord_session_close_async(c->session, c->ttl_ms, on_closed, c) != COORD_OK)
         on_closed(c, r);
 }
 
 static void close_spare(void *context)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     if (list_empty(&c->link))
         return;
     list_remove(&c->link);
@@ -167,7 +167,7 @@ static void close_spare(void *context)
 
 static void on_released(void *context, const coord_result *r)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     if (r->error != COORD_OK || !c->was_brief || gateway.is_stopping) {
         close_session(c, r);
         return;
@@ -182,7 +182,7 @@ static void on_released(void *context, const coord_result *r)
 }
 
 /* Frees the claim, at once or later. */
-static void release(struct claim *c)
+static void release(struct http_claim *c)
 {
     coord_lock *lock = c->lock;
     coord_error error = COORD_ERR_NOT_HELD;
@@ -200,7 +200,7 @@ static void release(struct claim *c)
 }
 
 /* A claim that was never reported as held has nothing to wait for. */
-static void lose(struct claim *c, enum loss_reason reason, int64_t release_ms)
+static void lose(struct http_claim *c, enum loss_reason reason, int64_t release_ms)
 {
     if (c->is_lost)
         return;
@@ -210,13 +210,13 @@ static void lose(struct claim *c, enum loss_reason reason, int64_t release_ms)
     loss_log(&c->loss, c->path);
 }
 
-static enum loss_reason reason_in_cell(const struct claim *c)
+static enum loss_reason reason_in_cell(const struct http_claim *c)
 {
     bool has_ended = coord_session_state_now(c->session) == COORD_SESSION_EXPIRED;
     return has_ended ? LOSS_SESSION_ENDED : LOSS_REVOKED;
 }
 
-static bool awaits_first_answer(const struct claim *c)
+static bool awaits_first_answer(const struct http_claim *c)
 {
     return c->x != NULL && c->x->request.operation == OP_CLAIM;
 }
@@ -224,7 +224,7 @@ static bool awaits_first_answer(const struct claim *c)
 /* May free the claim. */
 static void advance(void *context)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     int64_t now_ms = loop_now_ms();
     /* Without the id, its client can neither renew nor release it. */
     if (awaits_first_answer(c) && exchange_has_left(c->x))
@@ -247,7 +247,7 @@ static void advance(void *context)
 /* ---- acquiring ---- */
 
 /* The session ends with the claim, so nothing stays applied. */
-static void fail(struct claim *c, coord_error error, const char *text)
+static void fail(struct http_claim *c, coord_error error, const char *text)
 {
     if (awaits_first_answer(c)) {
         exchange_ignore_hangup(c->x);
@@ -262,7 +262,7 @@ static void fail(struct claim *c, coord_error error, const char *text)
 
 static void on_acquired(void *context, const coord_result *r)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     c->election = r->election;
     c->lock =
         r->election != NULL ? (coord_lock *)(uintptr_t)coord_election_lock(r->election) : r->lock;
@@ -272,7 +272,7 @@ static void on_acquired(void *context, const coord_result *r)
 }
 
 /* A client that may give up wants its id soon, because it needs the id to leave the queue. */
-static int64_t first_wait_ms(const struct claim *c)
+static int64_t first_wait_ms(const struct http_claim *c)
 {
     const char *wishes = web_header(c->x->connection, "Prefer");
     if (wishes != NULL && strcasestr(wishes, "respond-async") != NULL)
@@ -280,7 +280,7 @@ static int64_t first_wait_ms(const struct claim *c)
     return ms_min(c->ttl_ms / 6, FIRST_WAIT_MS_MAX);
 }
 
-static coord_error acquire(struct claim *c, const struct request *q)
+static coord_error acquire(struct http_claim *c, const struct request *q)
 {
     const char *path = q->path;
     int64_t timeout_ms = q->try_once ? 0 : COORD_FOREVER;
@@ -302,7 +302,7 @@ static coord_error acquire(struct claim *c, const struct request *q)
 
 static void on_opened(void *context, const coord_result *r)
 {
-    struct claim *c = context;
+    struct http_claim *c = context;
     if (r->error != COORD_OK) {
         fail(c, r->error, r->detail);
         on_closed(c, r);
@@ -318,7 +318,7 @@ static void on_opened(void *context, const coord_result *r)
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
     (void)session;
-    struct claim *c = context;
+    struct http_claim *c = context;
     if (state == COORD_SESSION_EXPIRED)
         lose(c, LOSS_SESSION_ENDED, c->promised_ms + c->delay_ms);
     wakeup_set(&c->wakeup, 0);
@@ -327,16 +327,16 @@ static void on_state(void *context, coord_session *session, coord_session_state 
 static void on_revoked(void *context, coord_session *session, const coord_loss *loss)
 {
     (void)session, (void)loss;
-    wakeup_set(&((struct claim *)context)->wakeup, 0);
+    wakeup_set(&((struct http_claim *)context)->wakeup, 0);
 }
 
 /* ---- requests ---- */
 
 /* A spare is reused whole, because it is the context of its session's callbacks. */
-static struct claim *spare_or_new(int64_t ttl_ms)
+static struct http_claim *spare_or_new(int64_t ttl_ms)
 {
     for (struct list *at = spares.next; at != &spares; at = at->next) {
-        struct claim *c = container_of(at, struct claim, link);
+        struct http_claim *c = container_of(at, struct http_claim, link);
         if (c->ttl_ms == ttl_ms && coord_session_safe_ms(c->session) > ttl_ms / 2) {
             list_remove(&c->link);
             wakeup_cancel(&c->wakeup);
@@ -345,7 +345,7 @@ static struct claim *spare_or_new(int64_t ttl_ms)
             return c;
         }
     }
-    return check_calloc(1, sizeof(struct claim));
+    return check_calloc(1, sizeof(struct http_claim));
 }
 
 void claim_create(struct exchange *x)
@@ -356,16 +356,16 @@ void claim_create(struct exchange *x)
         return;
     uint8_t secret[CLAIM_ID_DIGITS / 2];
     CHECK(getrandom(secret, sizeof(secret), 0) == (ssize_t)sizeof(secret));
-    struct claim *c = spare_or_new(x->request.ttl_ms);
+    struct http_claim *c = spare_or_new(x->request.ttl_ms);
     coord_session *session = c->session;
-    *c = (struct claim){.path = check_strdup(x->request.path),
-                        .ttl_ms = x->request.ttl_ms,
-                        .delay_ms = x->request.delay_ms,
-                        .reserved_bytes = reserved_bytes,
-                        .x = x,
-                        .created_ms = x->arrival_ms,
-                        .answer_ms = INT64_MAX,
-                        .expiry_ms = INT64_MAX};
+    *c = (struct http_claim){.path = check_strdup(x->request.path),
+                             .ttl_ms = x->request.ttl_ms,
+                             .delay_ms = x->request.delay_ms,
+                             .reserved_bytes = reserved_bytes,
+                             .x = x,
+                             .created_ms = x->arrival_ms,
+                             .answer_ms = INT64_MAX,
+                             .expiry_ms = INT64_MAX};
     hex_encode(secret, sizeof(secret), c->id);
     wakeup_init(&c->wakeup, advance, c);
     exchange_on_hangup(x, &c->wakeup);
@@ -391,7 +391,7 @@ void claim_create(struct exchange *x)
 
 void claim_renew(struct exchange *x)
 {
-    struct claim *c = find(x->request.id);
+    struct http_claim *c = find(x->request.id);
     if (c == NULL) {
         answer_ended(x);
         return;
@@ -406,7 +406,7 @@ void claim_renew(struct exchange *x)
 
 void claim_delete(struct exchange *x)
 {
-    struct claim *c = find(x->request.id);
+    struct http_claim *c = find(x->request.id);
     if (c == NULL) {
         answer_ended(x);
         return;
@@ -424,9 +424,9 @@ void claim_delete(struct exchange *x)
 void claims_stop(void)
 {
     while (!list_empty(&spares))
-        close_spare(container_of(spares.next, struct claim, link));
+        close_spare(container_of(spares.next, struct http_claim, link));
     for (struct list *at = claims.next; at != &claims; at = at->next) {
-        struct claim *c = container_of(at, struct claim, link);
+        struct http_claim *c = container_of(at, struct http_claim, link);
         lose(c, LOSS_STOPPING, c->promised_ms + c->delay_ms);
         wakeup_set(&c->wakeup, 0);
     }
@@ -436,6 +436,6 @@ int64_t claims_promised_ms(void)
 {
     int64_t end_ms = 0;
     for (struct list *at = claims.next; at != &claims; at = at->next)
-        end_ms = ms_max(end_ms, container_of(at, struct claim, link)->promised_ms);
+        end_ms = ms_max(end_ms, container_of(at, struct http_claim, link)->promised_ms);
     return end_ms;
 }

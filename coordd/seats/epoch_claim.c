@@ -1,5 +1,5 @@
-/* claim.c - see claim.h. */
-#include "coordd/seats/claim.h"
+/* epoch_claim.c - see epoch_claim.h. */
+#include "coordd/seats/epoch_claim.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,12 +17,12 @@ enum {
     TELL_EVERY_MS = 5000,
 };
 
-static bool is_marked(const struct claim *c, enum epoch_mark mark)
+static bool is_marked(const struct epoch_claim *c, enum epoch_mark mark)
 {
     return host_loaded(c->host)->epoch.mark == mark;
 }
 
-static void wait_anew(struct claim *c, int64_t now_ns)
+static void wait_anew(struct epoch_claim *c, int64_t now_ns)
 {
     host_epoch_status(c->host)->waits_until_ns = now_ns + ms_to_ns(c->epoch_poll.origin.wait_ms);
     host_mark_epoch(c->host, MARK_CONTESTED);
@@ -30,7 +30,7 @@ static void wait_anew(struct claim *c, int64_t now_ns)
 
 /* ---- the report ---- */
 
-static void refresh(struct claim *c, int64_t now_ns)
+static void refresh(struct epoch_claim *c, int64_t now_ns)
 {
     struct epoch_report *r = &c->epoch_poll.own.report;
     if (c->has_host) {
@@ -55,21 +55,21 @@ static void refresh(struct claim *c, int64_t now_ns)
     r->was_led = now_ns < c->led_until_ns;
 }
 
-void claim_listen(struct claim *c, struct port_cell *cell)
+void epoch_claim_listen(struct epoch_claim *c, struct port_cell *cell)
 {
     c->epoch_poll.cell = cell;
     c->epoch_poll.own.run = random_incarnation();
     c->listened_ns = clock_now_ns() + ms_to_ns(LISTEN_MS);
 }
 
-void claim_begin(struct claim *c)
+void epoch_claim_begin(struct epoch_claim *c)
 {
     const struct cell_config *list = host_members(c->host);
     const struct loaded *loaded = host_loaded(c->host);
     const struct seats_config *seats = &c->config->seating;
     struct epoch_poll_entry *own = &c->epoch_poll.own;
     if (own->incarnation != host_identity(c->host)->incarnation) {
-        claim_forget(c);
+        epoch_claim_forget(c);
         c->epoch_poll.origin = loaded->epoch;
     }
     if (is_marked(c, MARK_CONTESTED))
@@ -97,7 +97,7 @@ void claim_begin(struct claim *c)
                              "repeat: then stop all, and run `coordd recover --force` on one"));
 }
 
-void claim_pause(struct claim *c, enum epoch_stance stance)
+void epoch_claim_pause(struct epoch_claim *c, enum epoch_stance stance)
 {
     refresh(c, clock_now_ns());
     c->has_host = false;
@@ -105,7 +105,7 @@ void claim_pause(struct claim *c, enum epoch_stance stance)
     epoch_poll_ask(&c->epoch_poll, 0); /* none is wanted */
 }
 
-void claim_forget(struct claim *c)
+void epoch_claim_forget(struct epoch_claim *c)
 {
     c->epoch_poll.own.report = (struct epoch_report){.stance = STANCE_STOPPED};
     c->led_until_ns = 0;
@@ -120,8 +120,8 @@ static void tell_of_move(const struct cell_config *list, uint64_t incarnation,
             answer->moved_to = (char *)(uintptr_t)m->address;
 }
 
-bool claim_answer(struct claim *c, const struct unary_request *request,
-                  Coord__V1__SeatReport *answer, bool *ret_may_be_empty)
+bool epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
+                        Coord__V1__SeatReport *answer, bool *ret_may_be_empty)
 {
     const struct epoch_report *own = &c->epoch_poll.own.report;
     Coord__V1__SeatQuestion *q =
@@ -140,7 +140,7 @@ bool claim_answer(struct claim *c, const struct unary_request *request,
     return is_aware || own->number == 0 || epoch_shows_to_unaware(own);
 }
 
-const struct epoch_poll_entry *claim_find_led(const struct claim *c)
+const struct epoch_poll_entry *epoch_claim_find_led(const struct epoch_claim *c)
 {
     const struct epoch_poll_entry *heard[1 + EPOCH_POLL_MAX];
     for (uint32_t i = epoch_poll_list(&c->epoch_poll, heard); --i > 0;)
@@ -153,7 +153,7 @@ const struct epoch_poll_entry *claim_find_led(const struct claim *c)
 
 /* A link shows the same epoch. But a conflict needs a count of the voters, and the members of a new
  * epoch learn from each other that it has served. */
-static void want(struct claim *c, const char *address)
+static void want(struct epoch_claim *c, const char *address)
 {
     if (address[0] == '\0' || strcmp(address, c->epoch_poll.own.address) == 0)
         return;
@@ -165,7 +165,7 @@ static void want(struct claim *c, const char *address)
     epoch_poll_want(&c->epoch_poll, address);
 }
 
-static void ask(struct claim *c, int64_t now_ns)
+static void ask(struct epoch_claim *c, int64_t now_ns)
 {
     const struct seats_config *seats = &c->config->seating;
     const struct epoch_facts *facts = &c->epoch_poll.origin;
@@ -183,7 +183,7 @@ static void ask(struct claim *c, int64_t now_ns)
 /* ---- the decision ---- */
 
 /* A member that was down has missed its own move. A leader of 0.4.0 cannot tell it so. */
-static bool was_moved(const struct claim *c, const struct epoch_view *v)
+static bool was_moved(const struct epoch_claim *c, const struct epoch_view *v)
 {
     for (const struct epoch_report *r = v->reports; r < v->reports + v->count; r++)
         if (r->stance == STANCE_UNAWARE && r->led && epoch_is_same(r, v->reports))
@@ -192,7 +192,8 @@ static bool was_moved(const struct claim *c, const struct epoch_view *v)
            strcmp(c->epoch_poll.moved_to, host_address(c->host)) == 0;
 }
 
-static const char *describe_later_epoch(struct claim *c, const struct epoch_poll_entry *holder)
+static const char *describe_later_epoch(struct epoch_claim *c,
+                                        const struct epoch_poll_entry *holder)
 {
     (void)snprintf(c->text, sizeof c->text,
                    "vote withheld: backup_dir at %.70s has backups of the later epoch %" PRIu64
@@ -206,7 +207,7 @@ static const char *describe_later_epoch(struct claim *c, const struct epoch_poll
 }
 
 /* Returns the remedy if the directory may not vote in any case, and sets c->text; else NULL. */
-static const char *find_obstacle(struct claim *c, const struct epoch_view *v,
+static const char *find_obstacle(struct epoch_claim *c, const struct epoch_view *v,
                                  const struct epoch_poll_entry *heard[])
 {
     uint32_t holder;
@@ -228,7 +229,7 @@ static const char *find_obstacle(struct claim *c, const struct epoch_view *v,
     }
     if (epoch_is_superseded(v, &holder))
         return describe_later_epoch(c, heard[holder]);
-    if (claim_votes(c) || !epoch_may_be_rolled_back(v))
+    if (epoch_claim_votes(c) || !epoch_may_be_rolled_back(v))
         return NULL;
     (void)snprintf(
         c->text, sizeof c->text,
@@ -237,7 +238,7 @@ static const char *find_obstacle(struct claim *c, const struct epoch_view *v,
     return "start a member whose directory is no copy, or recover: fencing tokens could repeat";
 }
 
-static const char *describe_conflict(struct claim *c, const struct epoch_poll_entry *rival,
+static const char *describe_conflict(struct epoch_claim *c, const struct epoch_poll_entry *rival,
                                      struct epoch_decision d)
 {
     (void)snprintf(
@@ -249,11 +250,11 @@ static const char *describe_conflict(struct claim *c, const struct epoch_poll_en
     return "stop the servers of the epoch that you do not want, and keep their directories";
 }
 
-static void tell(struct claim *c, const char *remedy, bool is_settled, int64_t now_ns)
+static void tell(struct epoch_claim *c, const char *remedy, bool is_settled, int64_t now_ns)
 {
     struct epoch_status *status = host_epoch_status(c->host);
     status->epoch_warning[0] = '\0';
-    if (!claim_votes(c))
+    if (!epoch_claim_votes(c))
         port_cell_explain(
             c->epoch_poll.cell,
             remedy != NULL ? c->text : "this server starts, and asks the others for their epoch");
@@ -268,13 +269,13 @@ static void tell(struct claim *c, const char *remedy, bool is_settled, int64_t n
 
 /* With --no-wait an operator has declared the old servers dead. A memory cell serves only when its
  * other survivors have given up. */
-static bool serves_at_once(const struct claim *c)
+static bool serves_at_once(const struct epoch_claim *c)
 {
     const struct epoch_facts *facts = &host_loaded(c->host)->epoch;
     return !facts->founded && (facts->wait_ms == 0 || c->config->seating.in_memory);
 }
 
-static void carry_out(struct claim *c, struct epoch_decision d, int64_t now_ns)
+static void carry_out(struct epoch_claim *c, struct epoch_decision d, int64_t now_ns)
 {
     struct epoch_report *own = &c->epoch_poll.own.report;
     if (d.stance == STANCE_VOTES && own->founded && !d.served && own->is_voter &&
@@ -287,13 +288,13 @@ static void carry_out(struct claim *c, struct epoch_decision d, int64_t now_ns)
         wait_anew(c, now_ns);
     if (d.served && !c->config->seating.in_memory) /* another member has waited */
         host_epoch_status(c->host)->waits_until_ns = 0;
-    if (d.served || (claim_votes(c) && serves_at_once(c)))
+    if (d.served || (epoch_claim_votes(c) && serves_at_once(c)))
         host_mark_epoch(c->host, MARK_SERVED);
 }
 
 /* An empty seat asks only the seats. It would forget a winner on other machines, and might found a
  * cell beside it. */
-static bool would_forget(const struct claim *c, const struct epoch_poll_entry *heard[],
+static bool would_forget(const struct epoch_claim *c, const struct epoch_poll_entry *heard[],
                          uint32_t count)
 {
     const struct seats_config *seats = &c->config->seating;
@@ -305,7 +306,7 @@ static bool would_forget(const struct claim *c, const struct epoch_poll_entry *h
     return c->epoch_poll.origin.former_count > 0;
 }
 
-static enum epoch_move decide(struct claim *c, int64_t now_ns)
+static enum epoch_move decide(struct epoch_claim *c, int64_t now_ns)
 {
     const struct epoch_poll_entry *heard[1 + EPOCH_POLL_MAX];
     struct epoch_report reports[1 + EPOCH_POLL_MAX] = {0};
@@ -316,7 +317,7 @@ static enum epoch_move decide(struct claim *c, int64_t now_ns)
         reports[i] = heard[i]->report;
         rivals_count += !epoch_is_same(reports, &reports[i]);
     }
-    if (rivals_count > 0 && !c->has_rival && claim_votes(c))
+    if (rivals_count > 0 && !c->has_rival && epoch_claim_votes(c))
         epoch_poll_begin_round(&c->epoch_poll, now_ns);
     c->has_rival = rivals_count > 0;
     host_epoch_status(c->host)->rivals_count = rivals_count;
@@ -347,7 +348,7 @@ static enum epoch_move decide(struct claim *c, int64_t now_ns)
     return d.move;
 }
 
-enum epoch_move claim_step(struct claim *c, int64_t now_ns)
+enum epoch_move epoch_claim_step(struct epoch_claim *c, int64_t now_ns)
 {
     epoch_poll_step(&c->epoch_poll, now_ns);
     if (!c->knows_served && is_marked(c, MARK_SERVED)) {
@@ -365,7 +366,7 @@ enum epoch_move claim_step(struct claim *c, int64_t now_ns)
     return move;
 }
 
-int64_t claim_wake_at_ns(const struct claim *c)
+int64_t epoch_claim_wake_at_ns(const struct epoch_claim *c)
 {
     if (c->epoch_poll.has_news || c->knows_served != is_marked(c, MARK_SERVED))
         return 0;

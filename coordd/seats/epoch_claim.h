@@ -1,17 +1,17 @@
-/* claim.h - applies rule/epoch.h to one server: builds its report, chooses whom to ask, and
+/* epoch_claim.h - applies rule/epoch.h to one server: builds its report, chooses whom to ask, and
  * explains the decision. The caller opens and closes the host. On the network thread. */
-#ifndef COORD_SEATS_CLAIM_H
-#define COORD_SEATS_CLAIM_H
+#ifndef COORD_SEATS_EPOCH_CLAIM_H
+#define COORD_SEATS_EPOCH_CLAIM_H
 
 #include "coordd/host/host.h"
 #include "coordd/seats/epoch_poll.h"
 
 /* The owner zeroes it, and sets the first group. */
-struct claim {
+struct epoch_claim {
     struct host *host;                 /* borrowed */
     const struct serve_config *config; /* borrowed */
     bool is_misplaced;                 /* see seat_is_misplaced */
-    uint64_t later_epoch;              /* see later_epoch_find; taken by claim_begin */
+    uint64_t later_epoch;              /* see later_epoch_find; taken by epoch_claim_begin */
 
     struct epoch_poll epoch_poll;
     bool has_host; /* it is loaded, and no other thread uses it */
@@ -21,28 +21,29 @@ struct claim {
     char text[RPC_WHY_BYTES]; /* the conflict, or another reason not to vote; or "" */
 };
 
-static inline bool claim_votes(const struct claim *c)
+static inline bool epoch_claim_votes(const struct epoch_claim *c)
 {
     return c->epoch_poll.own.report.stance == STANCE_VOTES;
 }
 
-void claim_listen(struct claim *c, struct port_cell *cell);
+void epoch_claim_listen(struct epoch_claim *c, struct port_cell *cell);
 /* The host has been loaded. */
-void claim_begin(struct claim *c);
+void epoch_claim_begin(struct epoch_claim *c);
 /* The host is about to be closed. The server goes on answering, with this stance. */
-void claim_pause(struct claim *c, enum epoch_stance stance);
+void epoch_claim_pause(struct epoch_claim *c, enum epoch_stance stance);
 /* After that: the directory is empty. */
-void claim_forget(struct claim *c);
+void epoch_claim_forget(struct epoch_claim *c);
 
-/* These two need the host. After EPOCH_TAKE_STANCE, claim_votes says whether it is to be open. */
-enum epoch_move claim_step(struct claim *c, int64_t now_ns);
-int64_t claim_wake_at_ns(const struct claim *c);
+/* These two need the host. After EPOCH_TAKE_STANCE, epoch_claim_votes says whether it is to be
+ * open. */
+enum epoch_move epoch_claim_step(struct epoch_claim *c, int64_t now_ns);
+int64_t epoch_claim_wake_at_ns(const struct epoch_claim *c);
 
 /* Takes in the asker's report, and adds this server's to `answer`, whose `standing` the caller
  * provides. False: the server stays silent. */
-bool claim_answer(struct claim *c, const struct unary_request *request,
-                  Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
+bool epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
+                        Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
 /* A server with a leader that was heard in the last seconds, or NULL. */
-const struct epoch_poll_entry *claim_find_led(const struct claim *c);
+const struct epoch_poll_entry *epoch_claim_find_led(const struct epoch_claim *c);
 
 #endif
