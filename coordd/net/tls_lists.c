@@ -193,7 +193,7 @@ static void find_signers(struct tls_lists *l, const STACK_OF(X509) * cas)
     sk_X509_pop_free(seen, X509_free);
 }
 
-static void judge(struct tls_lists *l, struct held *h)
+static void update_standing(struct tls_lists *l, struct held *h)
 {
     struct held judged = {.standing = HELD_NEWEST};
     for (uint32_t i = 0; i < l->count && judged.standing != HELD_COVERED; i++) {
@@ -238,7 +238,7 @@ void tls_lists_settle(struct tls_lists *l, const STACK_OF(X509) * cas)
     if (!l->is_unsettled)
         return;
     for (uint32_t i = 0; i < l->count; i++)
-        judge(l, &l->held[i]);
+        update_standing(l, &l->held[i]);
     drop_outdated(l);
     l->is_unsettled = false;
     l->version++;

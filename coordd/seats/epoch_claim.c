@@ -250,7 +250,8 @@ static const char *describe_conflict(struct epoch_claim *c, const struct epoch_p
     return "stop the servers of the epoch that you do not want, and keep their directories";
 }
 
-static void tell(struct epoch_claim *c, const char *remedy, bool is_settled, int64_t now_ns)
+static void explain_obstacle(struct epoch_claim *c, const char *remedy, bool is_settled,
+                             int64_t now_ns)
 {
     struct epoch_status *status = host_epoch_status(c->host);
     status->epoch_warning[0] = '\0';
@@ -344,7 +345,7 @@ static enum epoch_move decide(struct epoch_claim *c, int64_t now_ns)
     if (d.rival != 0 &&
         (remedy == NULL || is_marked(c, MARK_OVERTAKEN) || d.move != EPOCH_TAKE_STANCE))
         remedy = describe_conflict(c, heard[d.rival], d);
-    tell(c, remedy, v.is_complete && d.move == EPOCH_TAKE_STANCE, now_ns);
+    explain_obstacle(c, remedy, v.is_complete && d.move == EPOCH_TAKE_STANCE, now_ns);
     return d.move;
 }
 

@@ -24,8 +24,8 @@ static enum err refuse(struct step *step, const char *why)
     return step_refuse(step, ERR_QUOTA, step_keep_text(step, slice_of_string(why)));
 }
 
-static enum err judge(struct step *step, const struct quota *q, enum quota_kind kind, uint64_t used,
-                      uint64_t more)
+static enum err check_limit(struct step *step, const struct quota *q, enum quota_kind kind,
+                            uint64_t used, uint64_t more)
 {
     char why[WHY_BYTES];
     if (q == NULL || more == 0 || used + more <= q->limits[kind])
@@ -129,9 +129,9 @@ enum err quota_judge_each(struct step *step, const char *path, uint64_t nodes, i
     while (e == ERR_OK && (q = quota_along(step->state, slice_of_string(path), q)) != NULL) {
         uint64_t within = nodes_within(q, path, nodes);
         int64_t more = bytes + (int64_t)(within * node_bytes);
-        e = judge(step, q, QUOTA_NODES, q->used[QUOTA_NODES], within);
+        e = check_limit(step, q, QUOTA_NODES, q->used[QUOTA_NODES], within);
         if (e == ERR_OK && more > 0)
-            e = judge(step, q, QUOTA_BYTES, q->used[QUOTA_BYTES], (uint64_t)more);
+            e = check_limit(step, q, QUOTA_BYTES, q->used[QUOTA_BYTES], (uint64_t)more);
     }
     return e;
 }
@@ -140,7 +140,7 @@ enum err quota_judge_list(struct step *step, struct slice path, bool is_new, uin
 {
     const struct state *s = step->state;
     for (const struct quota *q = NULL; is_new && (q = quota_along(s, path, q)) != NULL;) {
-        if (judge(step, q, QUOTA_LISTS, q->lists_count, 1) != ERR_OK)
+        if (check_limit(step, q, QUOTA_LISTS, q->lists_count, 1) != ERR_OK)
             return ERR_QUOTA;
     }
     struct pool p = {"bytes for access lists", s->acls.bytes, ACL_BYTES_MAX, more_bytes};
@@ -159,8 +159,8 @@ enum err quota_judge_session(struct step *step)
 {
     const struct state *s = step->state;
     const char *principal = step->command->principal;
-    if (judge(step, quota_of_principal(s, slice_of_string(principal)), QUOTA_SESSIONS,
-              quota_usage_of(s, principal, USAGE_SESSIONS), 1) != ERR_OK)
+    if (check_limit(step, quota_of_principal(s, slice_of_string(principal)), QUOTA_SESSIONS,
+                    quota_usage_of(s, principal, USAGE_SESSIONS), 1) != ERR_OK)
         return ERR_QUOTA;
     return judge_own_share(step, USAGE_SESSIONS,
                            (struct pool){"sessions", s->sessions.count, s->limits.sessions, 1});
@@ -175,6 +175,6 @@ enum err quota_judge_keep(struct step *step)
 enum err quota_judge_wait(struct step *step)
 {
     const struct tally *owner = step->session->tally;
-    return judge(step, quota_of_principal(step->state, slice_of_string(owner->name)), QUOTA_WAITS,
-                 owner->counts[USAGE_WAITS], 1);
+    return check_limit(step, quota_of_principal(step->state, slice_of_string(owner->name)),
+                       QUOTA_WAITS, owner->counts[USAGE_WAITS], 1);
 }

@@ -116,7 +116,7 @@ struct bft_certificate certificate_by(struct world *w, uint32_t voters, const st
     return c;
 }
 
-void tell(struct world *w, uint32_t from, uint32_t members, const struct bft_message *m)
+void deliver_message(struct world *w, uint32_t from, uint32_t members, const struct bft_message *m)
 {
     struct blob *bytes = bft_encode(&w->scratch, m);
 
@@ -128,14 +128,14 @@ void tell(struct world *w, uint32_t from, uint32_t members, const struct bft_mes
     blob_unref(bytes);
 }
 
-void tell_block(struct world *w, uint32_t members, const struct bft_block *block)
+void deliver_block(struct world *w, uint32_t members, const struct bft_block *block)
 {
-    tell(w, bft_leader_of(block->ref.view), members,
-         &(struct bft_message){.kind = BFT_MESSAGE_PROPOSE, .propose = *block});
+    deliver_message(w, bft_leader_of(block->ref.view), members,
+                    &(struct bft_message){.kind = BFT_MESSAGE_PROPOSE, .propose = *block});
 }
 
-void tell_statement(struct world *w, uint32_t members, struct bft_statement statement)
+void deliver_statement(struct world *w, uint32_t members, struct bft_statement statement)
 {
-    tell(w, statement.member, members,
-         &(struct bft_message){.kind = BFT_MESSAGE_STATEMENT, .statement = statement});
+    deliver_message(w, statement.member, members,
+                    &(struct bft_message){.kind = BFT_MESSAGE_STATEMENT, .statement = statement});
 }

@@ -44,8 +44,8 @@ struct bft_statement statement_of(struct world *w, uint32_t member, enum bft_sta
 struct bft_certificate certificate_by(struct world *w, uint32_t voters, const struct bft_ref *ref);
 
 /* Delivers at once, past the network. */
-void tell(struct world *w, uint32_t from, uint32_t members, const struct bft_message *m);
-void tell_block(struct world *w, uint32_t members, const struct bft_block *block);
-void tell_statement(struct world *w, uint32_t members, struct bft_statement statement);
+void deliver_message(struct world *w, uint32_t from, uint32_t members, const struct bft_message *m);
+void deliver_block(struct world *w, uint32_t members, const struct bft_block *block);
+void deliver_statement(struct world *w, uint32_t members, struct bft_statement statement);
 
 #endif

@@ -66,14 +66,14 @@ static void test_agreement__three_votes_are_no_certificate(void)
     struct bft_block block = block_behind(w, &opening, 1, 7);
     struct bft_message m = {.kind = BFT_MESSAGE_CERTIFICATE};
 
-    tell_block(w, M0, &block);
-    tell_statement(w, BFT_ALL, statement_of(w, 1, BFT_VOTE, &block.ref));
-    tell_statement(w, BFT_ALL, statement_of(w, 2, BFT_VOTE, &block.ref));
+    deliver_block(w, M0, &block);
+    deliver_statement(w, BFT_ALL, statement_of(w, 1, BFT_VOTE, &block.ref));
+    deliver_statement(w, BFT_ALL, statement_of(w, 2, BFT_VOTE, &block.ref));
     world_run(w, 20);
     m.certificate = certificate_by(w, M0 | M1 | M2, &block.ref);
-    tell(w, 1, BFT_ALL, &m);
+    deliver_message(w, 1, BFT_ALL, &m);
     m.certificate.voters |= M3; /* without its signature */
-    tell(w, 1, BFT_ALL, &m);
+    deliver_message(w, 1, BFT_ALL, &m);
     CU_ASSERT_EQUAL(w->nodes[0].disk.record.voted.slot, 2);
     CU_ASSERT_EQUAL(status_of(w, 0).high.slot, 1);
     CU_ASSERT_EQUAL(status_of(w, 4).high.slot, 1);
@@ -90,7 +90,7 @@ static void test_agreement__nobody_votes_behind_an_uncertified_opening_block(voi
     world_run(w, 20);
     CU_ASSERT_TRUE(w->nodes[0].disk.record.voted.opening);
     block = block_behind(w, &w->nodes[0].disk.record.voted, 1, 7);
-    tell_block(w, BFT_ALL, &block);
+    deliver_block(w, BFT_ALL, &block);
     world_run(w, 20);
     CU_ASSERT_TRUE(w->nodes[0].disk.record.voted.opening);
     blob_unref(block.body);
@@ -105,7 +105,7 @@ static void test_agreement__a_member_votes_at_most_four_slots_past_its_certifica
     for (uint64_t value = 1; value <= BFT_TAIL_MAX + 2; value++) {
         struct bft_block block = block_behind(w, &parent, 1, value);
 
-        tell_block(w, M0, &block);
+        deliver_block(w, M0, &block);
         parent = block.ref;
         blob_unref(block.body);
     }
@@ -141,7 +141,7 @@ static void test_agreement__a_certificate_of_a_view_that_was_left_gets_no_commit
     m.certificate = certificate_by(w, BFT_ALL & ~M4, &w->nodes[0].disk.record.voted);
     step_down(w, BFT_ALL);
     world_run(w, 20);
-    tell(w, 1, M0, &m);
+    deliver_message(w, 1, M0, &m);
     world_run(w, 20);
     CU_ASSERT_EQUAL(w->nodes[0].disk.record.high.ref.slot, 2);
     CU_ASSERT_EQUAL(w->nodes[0].committed.slot, 1);
@@ -156,7 +156,7 @@ static void test_agreement__a_block_from_the_future_waits_for_its_time(void)
 
     block.time_ms += BFT_VOTE_AHEAD_MS + 200;
     bft_block_sign(&w->keys[1].key_set, &block);
-    tell_block(w, BFT_ALL, &block);
+    deliver_block(w, BFT_ALL, &block);
     world_run(w, 190);
     CU_ASSERT_EQUAL(w->nodes[0].disk.record.voted.slot, 1);
     world_run(w, 100);

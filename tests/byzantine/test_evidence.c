@@ -24,7 +24,7 @@ static void propose_to_one(struct world *w, uint64_t value)
 {
     struct bft_block block = block_behind(w, &w->applied[1]->block.ref, 1, value);
 
-    tell_block(w, M0, &block);
+    deliver_block(w, M0, &block);
     blob_unref(block.body);
 }
 
@@ -54,7 +54,7 @@ static void test_evidence__two_votes_for_a_slot_convict_the_voter(void)
     struct bft_ref other = status_of(w, 0).high;
 
     other.block.bytes[31] = 1;
-    tell_statement(w, M0, statement_of(w, 4, BFT_VOTE, &other));
+    deliver_statement(w, M0, statement_of(w, 4, BFT_VOTE, &other));
     expect_convicted(w, 4);
     CU_ASSERT_EQUAL(w->view, 1);
     script_end(w);
@@ -68,7 +68,7 @@ static void test_evidence__a_change_below_a_commit_convicts_its_sender(void)
         .change = {.member = 4, .view = 5, .high.ref = w->keys[0].key_set.genesis}};
 
     bft_change_sign(&w->keys[4].key_set, &m.change);
-    tell(w, 4, M0, &m);
+    deliver_message(w, 4, M0, &m);
     expect_convicted(w, 4);
     script_end(w);
 }

@@ -20,11 +20,11 @@ static void test_recovery__a_restarted_member_does_not_vote_twice(void)
     struct bft_block first = block_behind(w, &opening, 1, 7);
     struct bft_block second = block_behind(w, &opening, 1, 8);
 
-    tell_block(w, M0, &first);
+    deliver_block(w, M0, &first);
     world_run(w, 5);
     node_crash(&w->nodes[0]);
     node_start(&w->nodes[0]);
-    tell_block(w, M0, &second);
+    deliver_block(w, M0, &second);
     world_run(w, 5);
     CU_ASSERT_TRUE(bft_same_ref(&w->nodes[0].disk.record.voted, &first.ref));
     blob_unref(first.body);

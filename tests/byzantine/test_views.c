@@ -20,10 +20,10 @@ static void test_views__one_member_in_a_later_view_takes_nobody_along(void)
     struct world *w = script_open(M3 | M4, 0);
     struct bft_message m = {.kind = BFT_MESSAGE_ALIVE, .alive.view = 900};
 
-    tell(w, 4, M0, &m);
+    deliver_message(w, 4, M0, &m);
     CU_ASSERT_EQUAL(status_of(w, 0).view, 1);
     m.alive.view = 7;
-    tell(w, 3, M0, &m);
+    deliver_message(w, 3, M0, &m);
     CU_ASSERT_EQUAL(status_of(w, 0).view, 7);
     script_end(w);
 }
@@ -140,7 +140,7 @@ static void test_views__two_liars_cannot_hide_a_block_with_five_votes(void)
     m.change.tail[m.change.tail_count++] = block_behind(w, &m.change.high.ref, 1, 7);
     for (m.change.member = 1; m.change.member < BFT_MEMBERS; m.change.member += 3) {
         bft_change_sign(&w->keys[m.change.member].key_set, &m.change);
-        tell(w, m.change.member, M2, &m);
+        deliver_message(w, m.change.member, M2, &m);
     }
     world_run(w, 50);
     CU_ASSERT_EQUAL(status_of(w, 2).high.view, 1);
@@ -184,7 +184,7 @@ static void test_views__a_block_ahead_of_time_does_not_hold_up_the_next_view(voi
 
     block.time_ms += BFT_VOTE_AHEAD_MS - 100;
     bft_block_sign(&w->keys[1].key_set, &block);
-    tell_block(w, BFT_ALL, &block);
+    deliver_block(w, BFT_ALL, &block);
     node_crash(&w->nodes[1]);
     submit(w, BFT_ALL, 1);
     world_run(w, BFT_TIMEOUT_MS + 50);
@@ -214,7 +214,7 @@ static struct world *gather_changes(struct bft_message *m)
 
 static bool gets_a_vote(struct world *w, const struct bft_message *m)
 {
-    tell(w, 2, M0, m);
+    deliver_message(w, 2, M0, m);
     world_run(w, 5);
     return w->nodes[0].disk.record.voted.view == 2;
 }
@@ -344,7 +344,7 @@ static void test_views__a_tail_may_have_only_a_time_that_three_clocks_lately_sho
         m.change.tail[0].time_ms += w->plan.skew_ms;
         bft_block_sign(&w->keys[2].key_set, &m.change.tail[0]);
         bft_change_sign(&w->keys[2].key_set, &m.change);
-        tell(w, 2, M3, &m);
+        deliver_message(w, 2, M3, &m);
         step_down(w, BFT_ALL);
         world_run(w, 20);
         CU_ASSERT_EQUAL(status_of(w, 0).decided.view, 3);

@@ -18,7 +18,7 @@ static char *take_line(struct slice *rest)
 }
 
 /* What the handlers rely on. */
-static void judge(const struct request_text *text, const struct request *q)
+static void check_request(const struct request_text *text, const struct request *q)
 {
     enum operation o = q->operation;
     if (o == OP_RENEW || o == OP_RELEASE)
@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct problem why = {""};
     unsigned status = request_parse(&text, &q, &why);
     if (status == 200)
-        judge(&text, &q);
+        check_request(&text, &q);
     else
         DEMAND(status / 100 == 4 && strchr(why.text, ':') != NULL);
     request_release(&q);

@@ -70,8 +70,8 @@ static void note_message(struct timers_check *t, const struct replica *r,
 }
 
 /* False once the leader owes this KeepAlive nothing. */
-static bool judge(struct waiting_beat *w, const struct replica *r, int64_t now_ns,
-                  bool may_be_report, struct journal *j)
+static bool check_waiting_beat(struct waiting_beat *w, const struct replica *r, int64_t now_ns,
+                               bool may_be_report, struct journal *j)
 {
     const struct lease *l = leases_find(&r->service, w->session);
     if (l == NULL || !r->service.leading || paxos_ballot(r->paxos) != w->ballot)
@@ -99,6 +99,6 @@ void check_timers(struct timers_check *t, const struct replica *r, const struct 
     if (deferred_count(r, e) > t->deferred_count && paxos_applied(r->paxos) == t->applied)
         note_message(t, r, e);
     for (uint32_t i = t->beats_count; i-- > 0;)
-        if (!judge(&t->beats[i], r, e->now_ns, t->may_be_report, j))
+        if (!check_waiting_beat(&t->beats[i], r, e->now_ns, t->may_be_report, j))
             t->beats[i] = t->beats[--t->beats_count];
 }

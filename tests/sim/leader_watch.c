@@ -37,7 +37,7 @@ void leader_watch_want(struct client *c, bool wanted)
     }
 }
 
-static void tell(struct client *c, const Coord__V1__Redirect *r)
+static void announce_leader(struct client *c, const Coord__V1__Redirect *r)
 {
     struct journal *j = &c->sim->journal;
     uint64_t link = c->link;
@@ -65,6 +65,6 @@ void leader_watch_input(struct client *c, const struct host_input *input)
     const Coord__V1__KeepAliveReply *reply = coord__v1__keep_alive_reply__unpack(
         scratch_allocator(&scratch), input->bytes->length, input->bytes->data);
     if (reply != NULL && reply->redirect != NULL && reply->redirect->term != 0)
-        tell(c, reply->redirect);
+        announce_leader(c, reply->redirect);
     scratch_release(&scratch);
 }

@@ -172,7 +172,7 @@ static int end_import(void)
     return run(0, COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT, &import);
 }
 
-static void judge(const char *call, uint32_t right, uint32_t needed, int status)
+static void assert_decision(const char *call, uint32_t right, uint32_t needed, int status)
 {
     bool denied = right < needed;
     if (status != (denied ? ERR_PERMISSION : ERR_OK)) {
@@ -192,7 +192,7 @@ static void test_acl__every_command_needs_exactly_its_right(void)
 #define NEEDS(op, needed, call)                          \
     tried |= UINT64_C(1) << COORD__V1__COMMAND__OP_##op; \
     begin(right);                                        \
-    judge(#call, right, needed, call)
+    assert_decision(#call, right, needed, call)
     for (uint32_t right = ACL_NONE; right <= ACL_ADMIN; right++) {
         NEEDS(CREATE, ACL_LOCK, lab_create_parents(l, 0, "/new/a"));
         NEEDS(CREATE, ACL_LOCK, sequential("/"));

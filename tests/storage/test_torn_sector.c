@@ -83,7 +83,7 @@ static void put_some(struct checkpoint *c, uint32_t n, uint32_t step)
     CU_ASSERT_EQUAL_FATAL(checkpoint_commit(c, 10 * n, slice_of_string("about")), STORE_OK);
 }
 
-static enum wal_verdict judge(const struct fixture *f)
+static enum wal_verdict scan_wal(const struct fixture *f)
 {
     struct raw_file wal, database;
     struct wal_report report;
@@ -126,7 +126,7 @@ static void test_torn_sector__one_of_a_checkpoint_is_no_damage(void)
             break; /* not written by the last one */
         sectors++;
         fixture_write_bytes(&f, STATE_WAL, sector, before + sector, SECTOR);
-        CU_ASSERT_NOT_EQUAL(judge(&f), WAL_CORRUPT);
+        CU_ASSERT_NOT_EQUAL(scan_wal(&f), WAL_CORRUPT);
         fixture_write_bytes(&f, STATE_WAL, sector, after + sector, SECTOR);
     }
     CU_ASSERT_TRUE(sectors > 5);

@@ -258,7 +258,7 @@ static void begin_name(struct service *sv, struct slice path)
 }
 
 /* To the watches on the path, and then to the recursive ones above it. */
-static bool tell(struct service *sv, const struct notice *n)
+static bool notify_watches(struct service *sv, const struct notice *n)
 {
     struct zookeeper *zk = sv->zookeeper;
     struct zk_delivery *d = &zk->delivery;
@@ -302,10 +302,10 @@ bool zk_watches_tell(struct service *sv, const struct state_event *event)
         own.type = ZK_DELETED;
         own.kinds |= ZK_WATCH_CHILDREN;
     }
-    if (!d->tells_parent && !tell(sv, &own))
+    if (!d->tells_parent && !notify_watches(sv, &own))
         return false;
     d->tells_parent = own.type != ZK_DATA_CHANGED;
-    if (d->tells_parent && !tell(sv, &parent))
+    if (d->tells_parent && !notify_watches(sv, &parent))
         return false;
     d->tells_parent = false;
     return true;

@@ -189,7 +189,7 @@ static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
 
 static call_step ask_root;
 
-static coord_error judge(struct call *c)
+static coord_error verify_root(struct call *c)
 {
     const struct download *d = c->state;
     const struct download_check *k = d->check;
@@ -223,7 +223,7 @@ static coord_error take_roots(struct call *c, coord_error e)
             memcpy(k->root.hash, said[i], sizeof k->root.hash);
             k->root.bytes = reader_u64(&size);
             k->has_root = true;
-            return judge(c);
+            return verify_root(c);
         }
     }
     if (now_ns() >= k->root_until_ns)
@@ -243,7 +243,7 @@ static coord_error check_root(struct call *c)
 {
     const struct download *d = c->state;
     d->check->root_until_ns = now_ns() + ms_to_ns(ROOT_WAIT_MS);
-    return d->check->has_root ? judge(c) : ask_root(c, COORD_OK);
+    return d->check->has_root ? verify_root(c) : ask_root(c, COORD_OK);
 }
 
 static coord_error take_piece(struct call *c, Coord__V1__BackupPiece *p)

@@ -95,7 +95,7 @@ static uint32_t weight_of(const struct inquiry *q, const struct proof *p)
     return p->count == 2 ? JURY_MEMBERS + 1 : weight;
 }
 
-static coord_error judge(struct call *c, uint32_t answered)
+static coord_error choose_proof(struct call *c, uint32_t answered)
 {
     const struct inquiry *q = c->state;
     const struct proof *best = &q->proofs[0];
@@ -140,7 +140,7 @@ static coord_error take_proofs(struct call *c, coord_error e)
             q->proofs[from - 1] = p;
     }
     crypto_end(&crypto);
-    return judge(c, answered_count);
+    return choose_proof(c, answered_count);
 }
 
 /* ---- the key ---- */

@@ -170,7 +170,7 @@ int witness_pipe(const struct witness *w)
     return w == NULL ? -1 : w->pipe[1];
 }
 
-static void tell(struct witness *w, const void *bytes, size_t length)
+static void write_to_witness(struct witness *w, const void *bytes, size_t length)
 {
     UNCANCELLABLE;
     if (w != NULL && w->child >= 0 && write(w->pipe[1], bytes, length) != (ssize_t)length)
@@ -180,7 +180,7 @@ static void tell(struct witness *w, const void *bytes, size_t length)
 void witness_note(struct witness *w, enum witness_note note)
 {
     const char byte = (char)note;
-    tell(w, &byte, 1);
+    write_to_witness(w, &byte, 1);
 }
 
 static void put_string(struct buffer *b, const char *text)
@@ -225,8 +225,8 @@ void witness_brief(struct witness *w, struct coord_session *s)
     brief.ttl_ms = client_session_ttl_ms(s->pure);
     memcpy(brief.secret, client_session_secret(s->pure), sizeof brief.secret);
     memcpy(brief.cell, s->client->cell, sizeof brief.cell);
-    tell(w, &brief, sizeof brief);
-    tell(w, text.data, text.length);
+    write_to_witness(w, &brief, sizeof brief);
+    write_to_witness(w, text.data, text.length);
     buffer_release(&text);
     w->is_briefed = true;
 }
@@ -239,6 +239,6 @@ void witness_update_endpoints(struct witness *w, struct coord_client *client)
     buffer_put_u8(&note, WITNESS_ENDPOINTS);
     put_endpoints(&note, client);
     if (note.length <= PIPE_BUF) /* else a guardian's note could land inside it */
-        tell(w, note.data, note.length);
+        write_to_witness(w, note.data, note.length);
     buffer_release(&note);
 }

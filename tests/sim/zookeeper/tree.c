@@ -29,7 +29,7 @@ const struct zk_version *zk_at(const struct zk_tree_model *m, uint64_t revision)
 
 /* ---- one write ---- */
 
-static void tell(struct zk_version *v, enum zk_event_type type, int path)
+static void add_event(struct zk_version *v, enum zk_event_type type, int path)
 {
     v->events[v->events_count++] = (struct zk_event){type, path};
 }
@@ -40,8 +40,8 @@ static void change_children(struct zk_version *v, int child, int by, uint64_t re
     stat->children_count += (uint32_t)by;
     stat->cversion++;
     stat->pzxid = revision;
-    tell(v, by > 0 ? ZK_CREATED : ZK_DELETED, child);
-    tell(v, ZK_CHILDREN_CHANGED, zk_parent(child));
+    add_event(v, by > 0 ? ZK_CREATED : ZK_DELETED, child);
+    add_event(v, ZK_CHILDREN_CHANGED, zk_parent(child));
 }
 
 static void remove_node(struct zk_version *v, int path, uint64_t revision)
@@ -93,7 +93,7 @@ static enum zk_error apply_part(struct zk_version *v, const struct zk_part *p, u
         node->stat.version++;
         node->stat.mzxid = revision;
         node->stat.mtime_ms = v->time_ms;
-        tell(v, ZK_DATA_CHANGED, p->path);
+        add_event(v, ZK_DATA_CHANGED, p->path);
     }
     return ZK_OK;
 }

@@ -56,7 +56,7 @@ void upgrade_take(struct bft_replica *r, uint32_t member, struct slice body)
     u->met |= bit;
 }
 
-static void tell(struct bft_replica *r, bool wants)
+static void send_level(struct bft_replica *r, bool wants)
 {
     r->upgrade.tell_at_ns = r->now_ns + ms_to_ns(TELL_EVERY_MS);
     buffer_clear(&r->scratch);
@@ -135,7 +135,7 @@ void upgrade_step(struct bft_replica *r)
     service_set_level_rise(&r->service, wanted_at(r));
     u->wanting = r->now_ns >= wanted_at(r) ? before | own : before & ~own;
     if (u->wanting != before || r->now_ns >= u->tell_at_ns)
-        tell(r, (u->wanting & own) != 0);
+        send_level(r, (u->wanting & own) != 0);
     mark_directory(r, u->wanting == BFT_ALL ? r->config.level : state_level(r->state));
     if (is_serving(r) && state_level(r->state) < r->host.stored_level)
         serving_offer(r, &(struct input){.kind = INPUT_LEVEL, .level = r->host.stored_level});

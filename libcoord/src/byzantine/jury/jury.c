@@ -285,7 +285,7 @@ static void note_waiting(struct jury_link *l, uint32_t ahead_count, int64_t now_
 }
 
 /* The next reply that four members agree on; empty if there is none. */
-static struct slice judge(struct jury *j, int64_t now_ns)
+static struct slice next_agreed_reply(struct jury *j, int64_t now_ns)
 {
     struct jury_link *l = &j->link;
     struct slice reply = l->direct != 0 ? judge_direct(j) : slice_of(NULL, 0);
@@ -321,7 +321,7 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
         l->to_drop &= l->to_drop - 1;
         return true;
     }
-    struct slice reply = l->over == NULL ? judge(j, now_ns) : slice_of(NULL, 0);
+    struct slice reply = l->over == NULL ? next_agreed_reply(j, now_ns) : slice_of(NULL, 0);
     if (reply.length > 0) {
         *ret = (struct jury_result){.kind = JURY_REPLY, .bytes = reply};
         return true;

@@ -26,32 +26,35 @@ static void add_backup_json(cJSON *object, const coord_founding *f)
 /* `s` may be NULL. With JSON, the sentences go to standard error. */
 static void describe_source(const coord_status *s, bool is_json)
 {
-    void (*tell)(const char *format, ...) = is_json ? text_message : text_line;
+    void (*print_line)(const char *format, ...) = is_json ? text_message : text_line;
     const coord_founding *f = s != NULL ? s->founding : NULL;
     char time[UNITS_TIME_BYTES];
     if (f == NULL) {
-        tell("the founder does not say which backup it used, if any; see the line 'founded' in "
-             "the servers' logs");
+        print_line(
+            "the founder does not say which backup it used, if any; see the line 'founded' in "
+            "the servers' logs");
         return;
     }
     const char *who = s->list->members[0]->has_certificate ? "every certificate of its CA"
                                                            : "everybody who reaches it";
     units_format_time(f->backup_time_ms, time);
     if (f->backup_file[0] == '\0')
-        tell("no seat had a backup: the cell is empty, and open to %s until you run 'coordctl acl "
-             "set'",
-             who);
+        print_line(
+            "no seat had a backup: the cell is empty, and open to %s until you run 'coordctl acl "
+            "set'",
+            who);
     else
-        tell("restored the backup %s of seat %" PRIu32 ": made at %s, %" PRIu64 " bytes, %" PRIu64
-             " node%s",
-             f->backup_file, f->seat, time, f->backup_bytes, f->nodes_count,
-             f->nodes_count == 1 ? "" : "s");
+        print_line("restored the backup %s of seat %" PRIu32 ": made at %s, %" PRIu64
+                   " bytes, %" PRIu64 " node%s",
+                   f->backup_file, f->seat, time, f->backup_bytes, f->nodes_count,
+                   f->nodes_count == 1 ? "" : "s");
     if (f->backup_file[0] != '\0' && !f->has_access_lists)
-        tell("the backup has no access list: the cell is open to %s until you run 'coordctl acl "
-             "set'",
-             who);
+        print_line(
+            "the backup has no access list: the cell is open to %s until you run 'coordctl acl "
+            "set'",
+            who);
     if (f->warning[0] != '\0')
-        tell("warning: %s", f->warning);
+        print_line("warning: %s", f->warning);
 }
 
 static void report(coord_client *client, bool has_founded, bool is_json)
