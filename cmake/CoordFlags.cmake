@@ -40,14 +40,16 @@ endif()
 # Sets the optimisation of a folder of the product.
 function(coord_choose_flags folder)
     set(flags "${CMAKE_C_FLAGS_RELWITHDEBINFO} ${COORD_FUZZED_FLAGS}")
-    if(COORD_SHIPPED_LINK AND (folder STREQUAL "tools/bench" OR NOT folder MATCHES "^tools/"))
+    set(ordinary "^(tools/|libcoord/(cert|progress))") # no request runs through these
+    if(COORD_SHIPPED_LINK AND (folder STREQUAL "tools/bench" OR NOT folder MATCHES "${ordinary}"))
         set(flags "-O3 ${COORD_DEBUG_INFO} ${COORD_SHIPPED_LINK}")
         # Ordinary code as well, where libcoord.a, the tools or the tests need it.
         if(COORD_TESTS OR folder MATCHES "^(proto|libcoord|coordd/(contract|daemon|os|settings))")
             string(APPEND flags " -ffat-lto-objects")
         endif()
     endif()
-    if(COORD_COVERAGE AND folder MATCHES "^(libcoord|coordd/(paxos|state|service|replica|storage))")
+    if(COORD_COVERAGE AND NOT folder MATCHES "${ordinary}"
+       AND folder MATCHES "^(libcoord|coordd/(paxos|state|service|replica|storage))")
         set(flags "-O1 -w --coverage")
     endif()
     set(CMAKE_C_FLAGS_RELWITHDEBINFO ${flags} PARENT_SCOPE)

@@ -10,7 +10,7 @@
 
 #include "coordd/admin/dev_cell.h"
 #include "coordd/host/exit_codes.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/store.h"
 
 static bool provide(struct cert_store *s, const char *name, bool is_operator)
 {

@@ -26,7 +26,7 @@
 #include "coordd/storage/checkpoint.h"
 #include "coordd/storage/epoch_file.h"
 #include "libcoord/base/units.h"
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 enum { MS_PER_SECOND = 1000, JUST_BEGUN_S = 600 };
 

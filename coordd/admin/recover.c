@@ -13,7 +13,7 @@
 #include "coordd/admin/verify.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/say.h"
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 struct recovery {
     struct new_epoch next;

@@ -15,7 +15,7 @@
 #include "coordd/os/say.h"
 #include "coordd/os/text.h"
 #include "coordd/state/byzantine/links.h"
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 struct verifier {
     struct state *state; /* owned */

@@ -24,7 +24,7 @@
 #include "coordd/os/skew.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 _Static_assert((int)PORT_CELLS_MAX <= (int)TURNS_CELLS_MAX, "each cell gets its turn");
 enum {

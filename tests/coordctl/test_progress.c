@@ -1,6 +1,6 @@
 /* Progress reports, with a given clock. */
 #define _GNU_SOURCE
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 #include <string.h>
 

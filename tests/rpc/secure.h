@@ -3,8 +3,8 @@
 #ifndef COORD_TESTS_RPC_SECURE_H
 #define COORD_TESTS_RPC_SECURE_H
 
+#include "libcoord/cert/cert.h"
 #include "tests/rpc/bench.h"
-#include "tools/cert/cert.h"
 
 #define SESSION_METHOD "/coord.v1.Coord/Session"
 

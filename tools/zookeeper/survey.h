@@ -2,7 +2,7 @@
 #ifndef ZOOKEEPER_SURVEY_H
 #define ZOOKEEPER_SURVEY_H
 
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 #include "tools/zookeeper/source.h"
 
 enum { SURVEY_NODES_MAX = 16 * 1000 * 1000 }; /* more fail; a cell holds fewer */

@@ -4,7 +4,7 @@
 
 #include "coordd/admin/dev_cell.h"
 #include "coordd/rpc/probe.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/store.h"
 
 #define HAS_FIVE ": a Byzantine cell has five members on disk, and processes of its own"
 

@@ -18,8 +18,8 @@
 #include "coordd/os/random.h"
 #include "coordd/rpc/probe.h"
 #include "libcoord/base/units.h"
+#include "libcoord/cert/cert.h"
 #include "libcoord/system/tls_path.h"
-#include "tools/cert/cert.h"
 
 enum { MEMBERS = CERT_BYZANTINE_MEMBERS, EQUAL_MIN = 3, ASK_MS = 5000, PAUSE_MS = 200 };
 

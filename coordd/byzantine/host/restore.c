@@ -16,7 +16,7 @@
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
-#include "tools/cert/cert.h"
+#include "libcoord/cert/cert.h"
 
 enum { CLOCK_SKEW_S = 60, EPOCH_AGE_S_MAX = 3600, FINGERPRINT_BYTES = 8 };
 

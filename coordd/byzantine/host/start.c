@@ -6,7 +6,7 @@
 #include "coordd/daemon/tls_files.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
-#include "tools/cert/cert.h"
+#include "libcoord/cert/cert.h"
 
 _Static_assert((int)CERT_BYZANTINE_MEMBERS == (int)BFT_MEMBERS &&
                    (int)CERT_KEY_BYTES == (int)BFT_KEY_BYTES,

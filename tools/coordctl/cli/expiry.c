@@ -7,8 +7,8 @@
 #include <time.h>
 
 #include "libcoord/base/validity.h"
+#include "libcoord/cert/cert.h"
 #include "libcoord/system/tls_path.h"
-#include "tools/cert/cert.h"
 #include "tools/common/text.h"
 
 int64_t expiry_days_left(int64_t not_after)

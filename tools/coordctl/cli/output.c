@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/progress/progress.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/common/width.h"
-#include "tools/progress/progress.h"
 
 enum { COLUMN_GAP = 2 };
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/validity.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/store.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"

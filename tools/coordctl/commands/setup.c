@@ -15,7 +15,7 @@
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/store.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/progress/progress.h"
 #include "tools/common/disk.h"
 #include "tools/common/mirror.h"
 #include "tools/common/paths.h"
@@ -23,7 +24,6 @@
 #include "tools/coordctl/render/schedule.h"
 #include "tools/coordctl/render/target.h"
 #include "tools/coordctl/render/template.h"
-#include "tools/progress/progress.h"
 
 struct render {
     struct cell *cell;

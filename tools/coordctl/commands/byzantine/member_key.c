@@ -7,7 +7,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "tools/cert/cert.h"
+#include "libcoord/cert/cert.h"
 #include "tools/common/roster.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/signals.h"

@@ -4,12 +4,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/progress/progress.h"
 #include "tools/common/stream.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/new_file.h"
 #include "tools/coordctl/cli/output.h"
-#include "tools/progress/progress.h"
 
 struct saving {
     struct new_file file;

@@ -4,11 +4,11 @@
 #ifndef COORDCTL_COMMANDS_DATA_FETCH_H
 #define COORDCTL_COMMANDS_DATA_FETCH_H
 
+#include "libcoord/progress/progress.h"
 #include "tools/common/unreadable.h"
 #include "tools/common/walk.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/commands/data/nodes.h"
-#include "tools/progress/progress.h"
 
 /* Checks the path and the right to read it. The stat is zeroed if the node is missing. */
 int fetch_stat(struct cell *cell, const char *path, coord_stat *ret);

@@ -6,11 +6,11 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "libcoord/progress/progress.h"
 #include "tools/common/roster.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
-#include "tools/progress/progress.h"
 
 enum {
     POLL_MS_MIN = 10,

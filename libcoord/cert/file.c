@@ -1,6 +1,6 @@
 /* file.c - see file.h. Streams of keys are unbuffered, so that stdio leaves no copy in the heap. */
 #define _GNU_SOURCE
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 #include <errno.h>
 #include <fcntl.h>

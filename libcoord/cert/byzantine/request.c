@@ -1,7 +1,7 @@
 /* request.c - a party makes its member's key, and the CA sees only a request (PKCS #10). */
 #define _GNU_SOURCE
-#include "tools/cert/file.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/file.h"
+#include "libcoord/cert/store.h"
 
 bool cert_request(const char *folder, char why[CERT_WHY_BYTES])
 {

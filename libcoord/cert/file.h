@@ -1,11 +1,11 @@
 /* file.h - PEM files and their paths. Reading and writing need crypto_load first. */
-#ifndef TOOLS_CERT_FILE_H
-#define TOOLS_CERT_FILE_H
+#ifndef COORD_CERT_FILE_H
+#define COORD_CERT_FILE_H
 
 #include <limits.h>
 #include <stddef.h>
 
-#include "tools/cert/crypto.h"
+#include "libcoord/cert/crypto.h"
 
 /* The object of PEM_KIND_MEMBERS is an array of keys that ends with NULL. Not for pem_read. */
 enum pem_kind { PEM_KIND_CERT, PEM_KIND_KEY, PEM_KIND_CRL, PEM_KIND_REQUEST, PEM_KIND_MEMBERS };

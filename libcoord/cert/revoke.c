@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 /* A list that is out of date makes verifiers refuse every certificate, so ours never is. This is
  * 9999-12-31, "no well-defined expiration date" in RFC 5280, section 4.1.2.5. */

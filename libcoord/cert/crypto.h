@@ -1,14 +1,14 @@
 /* crypto.h - the functions of libcrypto that this folder calls. Most runs of coordctl need none. */
-#ifndef TOOLS_CERT_CRYPTO_H
-#define TOOLS_CERT_CRYPTO_H
+#ifndef COORD_CERT_CRYPTO_H
+#define COORD_CERT_CRYPTO_H
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "libcoord/cert/cert.h"
 #include "libcoord/src/io/symbols.h"
-#include "tools/cert/cert.h"
 
 /* clang-format off */
 #define CRYPTO_FUNCTIONS(X) \

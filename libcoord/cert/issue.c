@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {

@@ -3,8 +3,8 @@
 #include <openssl/core_names.h>
 #include <sys/stat.h>
 
-#include "tools/cert/file.h"
-#include "tools/cert/store.h"
+#include "libcoord/cert/file.h"
+#include "libcoord/cert/store.h"
 
 enum { MEMBERS = CERT_BYZANTINE_MEMBERS };
 

@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 #include <time.h>
 
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 static void copy_text(char ret[CERT_NAME_BYTES_MAX + 1], const ASN1_STRING *string)
 {

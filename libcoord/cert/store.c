@@ -1,6 +1,6 @@
 /* store.c - see store.h. */
 #define _GNU_SOURCE
-#include "tools/cert/store.h"
+#include "libcoord/cert/store.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 enum { FLAT_NAME_BYTES_MAX = 200 };
 

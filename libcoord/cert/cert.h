@@ -4,8 +4,8 @@
  * its name only when it is complete and synced. A CA's folder also keeps a copy of each certificate
  * that it signed, in issued/. Names are not checked here. A function that returns false has written
  * a sentence to `why`. */
-#ifndef TOOLS_CERT_H
-#define TOOLS_CERT_H
+#ifndef COORD_CERT_H
+#define COORD_CERT_H
 
 #include <stdbool.h>
 #include <stdint.h>

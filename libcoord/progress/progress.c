@@ -1,6 +1,6 @@
 /* progress.c - see progress.h. */
 #define _GNU_SOURCE
-#include "tools/progress/progress.h"
+#include "libcoord/progress/progress.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,13 +1,13 @@
 /* store.h - the directory of `coordctl cert`: ca/, member-N/, a folder for each user, and crl.pem.
  * The members' folders get copies of crl.pem, and in a Byzantine cell of members.pem. Errors are as
  * in cert.h. */
-#ifndef TOOLS_CERT_STORE_H
-#define TOOLS_CERT_STORE_H
+#ifndef COORD_CERT_STORE_H
+#define COORD_CERT_STORE_H
 
 #include <linux/limits.h>
 #include <stddef.h>
 
-#include "tools/cert/cert.h"
+#include "libcoord/cert/cert.h"
 
 struct cert_entry {
     char *folder; /* owned */

@@ -1,10 +1,10 @@
 /* crypto.c - see crypto.h. */
 #define _GNU_SOURCE
-#include "tools/cert/crypto.h"
+#include "libcoord/cert/crypto.h"
 
 #include <pthread.h>
 
-#include "tools/cert/file.h"
+#include "libcoord/cert/file.h"
 
 struct crypto crypto;
 static char failure[CERT_WHY_BYTES];
