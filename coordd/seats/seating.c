@@ -1,15 +1,12 @@
-/* seating.c - see seating.h. */
+/* seating.c - see seating.h. The work on the directory is in seating_tasks.c. */
 #define _GNU_SOURCE
 #include "coordd/seats/seating.h"
 
 #include <poll.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "coordd/admin/cell_files.h"
-#include "coordd/admin/loan.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
@@ -18,12 +15,8 @@
 #include "coordd/os/thread.h"
 #include "coordd/replica/member_policy.h"
 #include "coordd/seats/directory.h"
-#include "coordd/seats/epoch_claim.h"
 #include "coordd/seats/health.h"
-#include "coordd/seats/later_epoch.h"
-#include "coordd/seats/order.h"
-#include "coordd/seats/pass.h"
-#include "coordd/seats/review.h"
+#include "coordd/seats/seating_tasks.h"
 #include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -41,53 +34,7 @@ enum {
     REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
     REREAD_MS = 5000, /* of the backups, while another one would allow a founding */
     STOP_MS = 2000,   /* for the task under way; after that the cell is abandoned */
-    REFUSALS_MAX = 3, /* reviews with a leader, until `coordd recover` is told: it may be lost */
     TEXT_BYTES = 700,
-};
-
-enum activity { PAUSING, ASKING, REJOINING, WORKING, ENDED };
-
-struct seating {
-    /* All borrowed. */
-    struct host *host;
-    const struct serve_config *given;
-    const struct store_options *storage;
-    struct port *port;
-    struct port_cell *cell;
-    struct reloader *reloader;
-    const char *listen;
-
-    struct serve_config config; /* `given`, with the seats as last read */
-    struct scope scope;
-    struct seat seat;
-    struct pass pass;
-    struct order order;
-    struct epoch_claim claim;
-    struct fullest_backup fullest; /* of this seat, while it is empty */
-    uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
-    bool is_called;               /* an empty server has asked since the last pass began */
-    bool has_asked_as_leader;
-    enum activity activity;
-    uint32_t leader, pause_ms;
-    int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;
-    bool is_open;                        /* the host */
-    int (*next_task)(struct seating *m); /* closes the host, when a review has ended */
-
-    /* The task's thread owns a closed host and the fields from `status` on while WORKING. */
-    int (*task)(struct seating *m);
-    pthread_t thread;
-    atomic_bool task_done;
-    int status;
-    bool is_loaded;
-    struct rejoin_answer answer;
-    struct founding founding;
-    struct review review;
-    struct cell_member self; /* as it was loaded */
-    uint64_t later_epoch;
-    bool has_new_settings, is_misplaced;
-    bool is_wanted, is_filled; /* the directory: by `coordd recover`; with a member, and unlocked */
-    bool is_lent;
-    uint32_t refusals_count;
 };
 
 struct seating *seating_new(struct host *host, const struct serve_config *config,
@@ -112,157 +59,7 @@ void seating_free(struct seating *m)
     free(m);
 }
 
-static bool has_seats(const struct seating *m)
-{
-    return m->config.seating.seats_count > 0;
-}
-
-/* ---- tasks: they return an exit status ---- */
-
-/* `reports` are those of a whole pass, or NULL. */
-static bool list_seats(struct seating *m, const struct seat_report *reports)
-{
-    const struct seats_config *c = &m->config.seating;
-    struct listed_seats seats = {.count = c->in_memory ? 0 : c->seats_count,
-                                 .regrow = host_members(m->host)->epoch > CELL_EPOCH_FIRST &&
-                                           !host_loaded(m->host)->epoch.founded};
-    for (uint32_t i = 0; i < seats.count; i++) {
-        seats.numbers[i] = c->seats[i].id;
-        seats.addresses[i] = c->seats[i].address;
-        seats.answering[i] = reports != NULL ? reports[i].incarnation : 0;
-    }
-    return host_set_seats(m->host, &seats);
-}
-
-/* A cell from `coordd init` may not fit the settings. That must show before a directory is lost. */
-static int check_member(struct seating *m)
-{
-    const char *name = host_identity(m->host)->cell_name;
-    if (!list_seats(m, NULL))
-        LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
-                  log_text("so", "serve it without --members"));
-    else if (!m->config.seating.in_memory && strcmp(name, m->config.seating.name) != 0)
-        LOG_ERROR("seats", log_text("text", "the directory's cell has another name"),
-                  log_text("name", name), log_text("so", "give that name with --name"));
-    else
-        return COORDD_EXIT_OK;
-    return COORDD_EXIT_MISMATCH;
-}
-
-static int load_member(struct seating *m)
-{
-    int status = host_load(m->host);
-    if (status == COORDD_EXIT_OK && has_seats(m))
-        status = check_member(m);
-    m->is_loaded = status == COORDD_EXIT_OK;
-    if (!m->is_loaded || !has_seats(m))
-        return status;
-    const struct cell_member *self = cell_find(host_members(m->host), host_identity(m->host)->self);
-    m->self = self != NULL ? *self : (struct cell_member){0};
-    m->is_misplaced = seat_is_misplaced(&m->config, &m->self);
-    m->is_lent = false;
-    /* If this fails, `coordd recover` needs --seat. */
-    if (!m->config.seating.in_memory && !cell_file_exists(m->config.dir, CELL_FILE_SEATED))
-        (void)cell_file_write(m->config.dir, CELL_FILE_SEATED, "");
-    return status;
-}
-
-/* For a directory that this process has neither written nor served. A memory cell waits for no
- * operator. */
-static int load_unknown_member(struct seating *m)
-{
-    int status = load_member(m);
-    if (m->is_loaded && !m->config.seating.in_memory && !host_identity(m->host)->byzantine)
-        m->later_epoch = later_epoch_find(&m->config.backup, host_identity(m->host)->cell,
-                                          host_members(m->host)->epoch);
-    return status;
-}
-
-static bool is_filled(const struct seating *m)
-{
-    return seat_directory_has_member(&m->config) && !cell_is_locked(m->config.dir);
-}
-
-/* It leaves the host alone. An operator may restore or recover beside the running server. */
-static int review(struct seating *m)
-{
-    m->has_new_settings = review_settings(&m->review, m->given, &m->config.seating);
-    m->is_misplaced = m->is_misplaced && seat_is_misplaced(&m->config, &m->self);
-    m->is_wanted = loan_is_wanted(m->config.dir, m->refusals_count >= REFUSALS_MAX);
-    m->is_filled = !m->is_loaded && !m->is_wanted && is_filled(m);
-    return COORDD_EXIT_OK;
-}
-
-static void unload(struct seating *m)
-{
-    host_close(m->host);
-    m->is_loaded = false;
-    m->later_epoch = 0;
-}
-
-/* A replica that has run cannot be opened again. */
-static int reload(struct seating *m)
-{
-    unload(m);
-    return load_member(m);
-}
-
-static int lend(struct seating *m)
-{
-    unload(m);
-    m->is_lent = true;
-    return COORDD_EXIT_OK;
-}
-
-static int clear(struct seating *m)
-{
-    bool keeps_data = m->is_loaded && !m->config.seating.in_memory;
-    unload(m);
-    return keeps_data ? seat_directory_set_aside(&m->config) : seat_directory_clear(&m->config);
-}
-
-static int rejoin(struct seating *m)
-{
-    int status = seat_directory_rejoin(&m->config, m->storage, &m->answer.list, &m->answer.epoch,
-                                       m->seat.own.incarnation);
-    return status == COORDD_EXIT_OK && is_filled(m) ? load_member(m) : status;
-}
-
-static int found(struct seating *m)
-{
-    int status = seat_directory_found(&m->config, m->storage, &m->founding);
-    return m->founding.done ? load_member(m) : status;
-}
-
-int seating_load(struct seating *m, bool *ret_empty)
-{
-    struct scope *outer = scope_enter(&m->scope);
-    if (has_seats(m))
-        stage_resume(m->config.dir);
-    bool has_member = !has_seats(m) || seat_directory_has_member(&m->config);
-    int status = has_member ? load_unknown_member(m) : COORDD_EXIT_OK;
-    if (!has_member || (status == COORDD_EXIT_REMOVED && m->config.seating.in_memory))
-        status = clear(m);
-    *ret_empty = !m->is_loaded;
-    (void)scope_enter(outer);
-    return status;
-}
-
-void seating_peek(struct seating *m)
-{
-    struct epoch_poll_entry *own = &m->claim.epoch_poll.own;
-    struct store_identity identity;
-    struct epoch_facts facts;
-    uint64_t epoch;
-    if (store_peek(m->config.dir, &identity, &epoch) != STORE_OK)
-        return;
-    epoch_file_read(m->config.dir, epoch, &facts);
-    own->incarnation = identity.incarnation;
-    own->report = (struct epoch_report){.number = epoch,
-                                        .stance = STANCE_STOPPED,
-                                        .founded = facts.founded,
-                                        .served = facts.mark == MARK_SERVED};
-}
+/* ---- running a task ---- */
 
 static void *run_task(void *context)
 {
@@ -292,7 +89,7 @@ static void begin_task(struct seating *m, int (*task)(struct seating *m))
     if (thread_start(&m->thread, "coordd-seat", run_task, m))
         return;
     m->activity = PAUSING;
-    if (task == review)
+    if (task == seating_task_review)
         return;
     LOG_ERROR("thread", log_text("text", "cannot create a thread"));
     end(m, COORDD_EXIT_OTHER);
@@ -386,11 +183,11 @@ static bool look(struct seating *m)
         m->seat.own.phase = SEAT_VOTER;
     m->seat.own.leads = c.view.serving;
     if (m->has_asked_as_leader && !c.view.serving)
-        CHECK(list_seats(m, NULL));
+        CHECK(seating_list_seats(m, NULL));
     m->has_asked_as_leader &= c.view.serving;
     char *warning = host_epoch_status(m->host)->seats_warning;
     warning[0] = '\0';
-    if (c.view.serving && has_seats(m))
+    if (c.view.serving && seating_has_seats(m))
         seats_warn(&m->config.seating, list, m->differing, warning);
     return c.view.led && cell_awaited_seats(list) == 0;
 }
@@ -405,7 +202,7 @@ static bool put_report(void *context, const struct unary_request *request, struc
     if (host_fault(m->host) != 0 || !epoch_claim_answer(&m->claim, request, &answer, &is_empty))
         return false;
     m->is_called |= is_empty && request->of_operator && m->seat.on_disk;
-    if (has_seats(m) && m->activity != ENDED) {
+    if (seating_has_seats(m) && m->activity != ENDED) {
         (void)look(m);
         m->seat.own.order = order_in_force(&m->order);
         pass_fill_report(&m->pass, &m->seat.own, &m->fullest, &answer);
@@ -420,7 +217,7 @@ static void apply_settings(struct seating *m)
     m->seat = (struct seat){.count = c->seats_count,
                             .self = c->own,
                             .founding = c->founding,
-                            .on_disk = has_seats(m) && !c->in_memory,
+                            .on_disk = seating_has_seats(m) && !c->in_memory,
                             .own = m->seat.own};
     pass_release(&m->pass);
     pass_init(&m->pass, &m->config, &m->claim.epoch_poll);
@@ -451,7 +248,7 @@ static void give_up(struct seating *m, const char *why)
                                    ? "its data has served nobody, and moves to " STAGE_KEPT
                                      "N; the server joins anew"
                                    : "this member's data is deleted, and the server joins anew"));
-    withdraw(m, STANCE_STOPPED, "this server joins anew", clear);
+    withdraw(m, STANCE_STOPPED, "this server joins anew", seating_task_clear);
 }
 
 static void retire(struct seating *m, const char *why)
@@ -471,7 +268,7 @@ static void follow_claim(struct seating *m, int64_t now_ns)
     else if (move != EPOCH_TAKE_STANCE)
         give_up(m, m->claim.text);
     else if (m->is_open && !epoch_claim_votes(&m->claim))
-        withdraw(m, STANCE_WAITS, m->claim.text, reload);
+        withdraw(m, STANCE_WAITS, m->claim.text, seating_task_reload);
     else if (!m->is_open && epoch_claim_votes(&m->claim))
         status = open_host(m);
     if (status != COORDD_EXIT_OK)
@@ -554,7 +351,7 @@ static void begin_founding(struct seating *m, bool only_reads)
                                     .of_others = pass_fullest_backup(&m->pass),
                                     .skips_wait = seat_order_of(&m->seat, m->pass.reports) ==
                                                   ORDER_FOUND_WITHOUT_WAIT};
-    begin_task(m, found);
+    begin_task(m, seating_task_found);
 }
 
 /* A backup that is copied to this seat meanwhile may end the wait. */
@@ -633,7 +430,7 @@ static void decide(struct seating *m)
     m->differing = m->differed & seats_differing(&m->pass);
     m->differed = seats_differing(&m->pass);
     if (m->is_open && m->has_asked_as_leader)
-        CHECK(list_seats(m, m->pass.reports));
+        CHECK(seating_list_seats(m, m->pass.reports));
     if (!m->is_loaded)
         order_note_pass(&m->order, &m->pass);
     if (m->order.seats == SEATS_ALL_EMPTY && d.move != SEAT_TAKEN && is_overlooking(m))
@@ -679,7 +476,7 @@ static void take_answer(struct seating *m)
 {
     switch (m->answer.status) {
     case ERR_OK:
-        begin_task(m, rejoin);
+        begin_task(m, seating_task_rejoin);
         break;
     case ERR_INVALID:
     case ERR_NO_NODE:
@@ -699,14 +496,14 @@ static void take_settings(struct seating *m)
     m->config.seating = m->review.read;
     apply_settings(m);
     if (m->is_loaded)
-        CHECK(list_seats(m, NULL));
+        CHECK(seating_list_seats(m, NULL));
     LOG_INFO("seats", log_text("text", "reloaded the settings"),
              log_number("count", m->seat.count));
 }
 
 static void end_review(struct seating *m)
 {
-    int (*next)(struct seating * m) = m->is_filled ? load_unknown_member : m->next_task;
+    int (*next)(struct seating * m) = m->is_filled ? seating_task_load : m->next_task;
     m->next_task = NULL;
     m->review_ns = clock_now_ns() + ms_to_ns(REVIEW_MS);
     m->claim.is_misplaced = m->is_misplaced = m->is_misplaced && m->claim.is_misplaced;
@@ -717,7 +514,8 @@ static void end_review(struct seating *m)
     if (next != NULL)
         begin_task(m, next);
     else if (m->is_wanted && m->is_loaded && m->refusals_count == 0)
-        withdraw(m, STANCE_STOPPED, "`coordd recover` is using this server's directory", lend);
+        withdraw(m, STANCE_STOPPED, "`coordd recover` is using this server's directory",
+                 seating_task_lend);
 }
 
 static void end_task(struct seating *m)
@@ -725,15 +523,15 @@ static void end_task(struct seating *m)
     CHECK(pthread_join(m->thread, NULL) == 0);
     if (m->status != COORDD_EXIT_OK) {
         end(m, m->status);
-    } else if (m->task == clear) {
+    } else if (m->task == seating_task_clear) {
         become_empty(m);
-    } else if (m->task == review) {
+    } else if (m->task == seating_task_review) {
         end_review(m);
     } else if (m->is_loaded) {
         become_member(m);
-        if (m->task == found)
+        if (m->task == seating_task_found)
             host_epoch_status(m->host)->founding = m->founding.status;
-    } else if (m->task != found) {
+    } else if (m->task != seating_task_found) {
         pause_for(m, LOOK_MS);
     } else {
         m->reread_ns = clock_now_ns() + ms_to_ns(REREAD_MS);
@@ -763,7 +561,7 @@ static void end_pause(struct seating *m, int64_t now_ns)
         give_up(m, "the cell has removed this member");
     } else if (m->seat.on_disk && now_ns >= m->review_ns && m->seat.own.phase != SEAT_CLAIMING) {
         m->review_ns = now_ns + ms_to_ns(REVIEW_MS);
-        begin_task(m, review);
+        begin_task(m, seating_task_review);
     } else if (!needs_pass(m, now_ns)) {
         pause_for(m, LOOK_MS);
     } else {
@@ -775,7 +573,7 @@ static void end_pause(struct seating *m, int64_t now_ns)
 
 int64_t seating_wake_at_ns(const struct seating *m)
 {
-    return ns_min(m->activity == PAUSING && has_seats(m) ? m->due_ns : NEVER_NS,
+    return ns_min(m->activity == PAUSING && seating_has_seats(m) ? m->due_ns : NEVER_NS,
                   m->claim.has_host ? epoch_claim_wake_at_ns(&m->claim) : NEVER_NS);
 }
 
@@ -788,7 +586,7 @@ void seating_step(struct seating *m, int64_t now_ns)
         end(m, host_fault(m->host));
     if (m->claim.has_host)
         follow_claim(m, now_ns);
-    if (m->activity == PAUSING && has_seats(m) && now_ns >= m->due_ns)
+    if (m->activity == PAUSING && seating_has_seats(m) && now_ns >= m->due_ns)
         end_pause(m, now_ns);
     if (m->activity == ASKING && pass_poll(&m->pass))
         decide(m);
