@@ -2,6 +2,7 @@
 #include <grpc/grpc.h>
 #include <grpc/grpc_posix.h>
 
+#include "coordd/net/trip.h"
 #include "coordd/rpc/credentials.h"
 #include "coordd/rpc/forward/forward.h"
 #include "libcoord/base/check.h"
@@ -87,7 +88,6 @@ static const struct setting peer_settings[] = {
     {"grpc.min_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.initial_reconnect_backoff_ms", CONNECT_TIMEOUT_MS},
     {"grpc.use_local_subchannel_pool", 1},
-    {WIDE_WINDOWS, 1}, /* a member dials few connections, so their pings cost little */
     {"grpc.experimental.tcp_min_read_chunk_size", PEER_READ_BUFFER_BYTES},
     /* A proxy variable in the environment would hijack even loopback. */
     {"grpc.enable_http_proxy", 0},
@@ -114,25 +114,21 @@ void rpc_args_server(bool is_distant, struct args *ret)
     ret->list[ret->args.num_args++] = integer(WIDE_WINDOWS, is_distant);
 }
 
-static void fill_dialled(int ping_ms, int timeout_ms, struct args *ret)
+static void fill_dialled(int ping_ms, int timeout_ms, bool is_distant, struct args *ret)
 {
     fill(peer_settings, sizeof peer_settings / sizeof peer_settings[0], ret);
-    CHECK(ret->args.num_args + 3 <= ARGS_MAX);
+    CHECK(ret->args.num_args + 4 <= ARGS_MAX);
+    ret->list[ret->args.num_args++] = integer(WIDE_WINDOWS, is_distant);
     ret->list[ret->args.num_args++] = integer("grpc.keepalive_time_ms", ping_ms);
     ret->list[ret->args.num_args++] = integer("grpc.keepalive_timeout_ms", timeout_ms);
     /* The name of the timeout after version 1.51. */
     ret->list[ret->args.num_args++] = integer("grpc.http2.ping_timeout_ms", timeout_ms);
 }
 
-void rpc_args_peer(struct args *ret)
-{
-    fill_dialled(PEER_KEEPALIVE_MS, PEER_KEEPALIVE_TIMEOUT_MS, ret);
-}
-
 grpc_channel *rpc_plain_channel(const char *target)
 {
     struct args args;
-    rpc_args_peer(&args);
+    fill_dialled(PEER_KEEPALIVE_MS, PEER_KEEPALIVE_TIMEOUT_MS, true, &args);
     grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
     grpc_channel *channel = grpc_channel_create(target, insecure, &args.args);
     grpc_channel_credentials_release(insecure);
@@ -142,7 +138,7 @@ grpc_channel *rpc_plain_channel(const char *target)
 static grpc_channel *socket_channel(int fd, int ping_ms, int timeout_ms)
 {
     struct args args;
-    fill_dialled(ping_ms, timeout_ms, &args);
+    fill_dialled(ping_ms, timeout_ms, trip_is_long(fd), &args);
     grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
     grpc_channel *channel = grpc_channel_create_from_fd("member", fd, insecure, &args.args);
     grpc_channel_credentials_release(insecure);

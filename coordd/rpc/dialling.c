@@ -172,6 +172,7 @@ static void start_call(struct peer *p, grpc_channel *channel, bool secure)
     link_start(l, &end, 1, &l->on_end);
 }
 
+/* With `tls = allow`, after the attempt with TLS has failed. */
 static void dial_plain(struct peer *p)
 {
     char target[ADDRESS_TARGET_BYTES_MAX];
@@ -192,11 +193,8 @@ void peer_dial(struct peer *p, int64_t now_ns)
         return;
     }
     p->dialled = *address;
-    if (p->rpc->port->admission.tls == NULL)
-        dial_plain(p);
-    else
-        p->dial = tls_dial_begin(p->rpc->port->admission.tls, address,
-                                 cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
+    p->dial = tls_dial_begin(p->rpc->port->admission.tls, address,
+                             cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
 }
 
 bool peer_continue_dial(struct peer *p)
@@ -216,7 +214,7 @@ bool peer_continue_dial(struct peer *p)
     if (r.outcome == TLS_DIAL_UNTRUSTED || lacks_tls)
         peer_note(p, RPC_NOTE_LINK_REJECTED, r.why);
     if (r.outcome == TLS_DIAL_CONNECTED)
-        start_call(p, r.channel, true);
+        start_call(p, r.channel, p->rpc->port->admission.tls != NULL);
     else if (r.outcome != TLS_DIAL_UNREACHABLE && may_be_plain)
         dial_plain(p);
     else

@@ -243,8 +243,8 @@ struct args {
     grpc_arg list[ARGS_MAX];
 };
 void rpc_args_server(bool is_distant, struct args *ret);
-void rpc_args_peer(struct args *ret);
-/* A channel without TLS, with the settings for peers. */
+/* A channel without TLS, with the settings for peers. Its round trip is not known, so its windows
+ * are wide. */
 grpc_channel *rpc_plain_channel(const char *target);
 /* The same over a connected socket, which it takes over. */
 grpc_channel *rpc_socket_channel(int fd);

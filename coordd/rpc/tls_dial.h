@@ -29,10 +29,10 @@ struct tls_dial_result {
 struct tls_dial;
 
 /* `to` is an IP address. `member` 0: any. `wake` may be NULL; it is called from any thread when
- * the attempt is done. */
+ * the attempt is done. With a NULL `tls` the connection is plain. */
 struct tls_dial *tls_dial_begin(struct tls *tls, const struct address *to, uint32_t member,
                                 void (*wake)(void *context), void *context);
-/* The same for forwarded calls. With a NULL `tls` the connection is plain. */
+/* The same for forwarded calls. */
 struct tls_dial *tls_dial_carrier(struct tls *tls, const struct address *to, uint32_t member);
 bool tls_dial_is_done(const struct tls_dial *d);
 /* Waits for the attempt, and frees it. */
