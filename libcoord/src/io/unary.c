@@ -274,6 +274,7 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
     struct unary *u = l->unary;
     if (u->search.seeks_leader) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a search seeks the leader */
         u->found->way = way_of(l);
         u->found->is_unseen |= !stream_has_server(l->stream);
     }
