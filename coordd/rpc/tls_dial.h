@@ -1,5 +1,6 @@
-/* tls_dial.h - one attempt to connect to a member with TLS, in a thread of its own. gRPC's client
- * TLS would shake hands on the network thread, and knows no revocation list. */
+/* tls_dial.h - one attempt to connect to a member, with or without TLS, in a thread of its own.
+ * gRPC's client TLS would shake hands on the network thread, and knows no revocation list. The
+ * socket also shows the round trip before gRPC's windows are chosen. */
 #ifndef COORD_RPC_TLS_DIAL_H
 #define COORD_RPC_TLS_DIAL_H
 

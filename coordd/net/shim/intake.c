@@ -85,7 +85,7 @@ void intake_forget(int fd)
         client_events[fd] = 0;
 }
 
-/* gRPC connects a plain link by itself. The socket needs an entry to hold window updates. */
+/* A socket that gRPC has connected by itself needs an entry to hold window updates. */
 static void take_dialled(int fd, const struct connection *c)
 {
     int error = errno; /* gRPC registers a socket between connect and its look at errno */
