@@ -19,7 +19,17 @@ enum {
     REDIAL_REJECTED_MS = 2000, /* a wrong cell does not mend itself quickly */
 };
 
-static void dial_plain(struct peer *p);
+static void wake(void *port)
+{
+    port_wake(port);
+}
+
+/* With a NULL `tls` the link is plain. */
+static void begin_dial(struct peer *p, struct tls *tls)
+{
+    p->dial =
+        tls_dial_begin(tls, &p->dialled, cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
+}
 
 /* Once for each new reason. */
 static void peer_note(struct peer *p, enum rpc_note note, const char *text)
@@ -115,7 +125,7 @@ static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
                                 : "the peer requires TLS: give this member a certificate and `tls "
                                   "= allow` or `require`");
         if (unauthenticated && l->secure && mode == TLS_ALLOW)
-            dial_plain(p);
+            begin_dial(p, NULL);
         else
             peer_lost(p, l, details);
         gpr_free(details);
@@ -172,19 +182,6 @@ static void start_call(struct peer *p, grpc_channel *channel, bool secure)
     link_start(l, &end, 1, &l->on_end);
 }
 
-/* With `tls = allow`, after the attempt with TLS has failed. */
-static void dial_plain(struct peer *p)
-{
-    char target[ADDRESS_TARGET_BYTES_MAX];
-    address_target(&p->dialled, target, sizeof target);
-    start_call(p, rpc_plain_channel(target), false);
-}
-
-static void wake(void *port)
-{
-    port_wake(port);
-}
-
 void peer_dial(struct peer *p, int64_t now_ns)
 {
     const struct address *address = peer_resolve(p, now_ns);
@@ -193,8 +190,7 @@ void peer_dial(struct peer *p, int64_t now_ns)
         return;
     }
     p->dialled = *address;
-    p->dial = tls_dial_begin(p->rpc->port->admission.tls, address,
-                             cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
+    begin_dial(p, p->rpc->port->admission.tls);
 }
 
 bool peer_continue_dial(struct peer *p)
@@ -204,7 +200,7 @@ bool peer_continue_dial(struct peer *p)
     struct tls_dial_result r = tls_dial_end(p->dial);
     bool may_be_plain = tls_mode(p->rpc->port->admission.tls) == TLS_ALLOW;
     p->dial = NULL;
-    if (r.outcome == TLS_DIAL_CONNECTED && !pins_allow(p->rpc, p->id, r.key, r.why, sizeof r.why)) {
+    if (r.secure && !pins_allow(p->rpc, p->id, r.key, r.why, sizeof r.why)) {
         grpc_channel_destroy(r.channel);
         r.outcome = TLS_DIAL_UNTRUSTED;
     }
@@ -214,9 +210,9 @@ bool peer_continue_dial(struct peer *p)
     if (r.outcome == TLS_DIAL_UNTRUSTED || lacks_tls)
         peer_note(p, RPC_NOTE_LINK_REJECTED, r.why);
     if (r.outcome == TLS_DIAL_CONNECTED)
-        start_call(p, r.channel, p->rpc->port->admission.tls != NULL);
+        start_call(p, r.channel, r.secure);
     else if (r.outcome != TLS_DIAL_UNREACHABLE && may_be_plain)
-        dial_plain(p);
+        begin_dial(p, NULL);
     else
         peer_lost(p, &(struct link){.status = GRPC_STATUS_UNAVAILABLE}, r.why);
     return true;

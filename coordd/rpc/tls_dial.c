@@ -167,7 +167,8 @@ static void hand_to_grpc(struct tls_dial *d, struct tls_dial_result *r)
                                  .socket = d->socket,
                                  .verifier = d->tls};
     connection_add(d->fd, &c);
-    if (d->tls != NULL) {
+    r->secure = d->tls != NULL;
+    if (r->secure) {
         tls_socket_peer_key(d->socket, r->key);
         tls_recheck_peer(d->tls, d->socket);
     }
