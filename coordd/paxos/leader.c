@@ -138,7 +138,7 @@ static void propose_found(struct paxos *p, struct cell_config *list, struct paxo
 
 static void reset_window(struct leader_peer *peer)
 {
-    peer->backlog_window = LEADER_BACKLOG_BYTES_MIN;
+    peer->window_bytes = LEADER_PEER_BYTES_MIN;
     peer->fastest_ns = NEVER_NS;
 }
 
@@ -297,15 +297,6 @@ static uint32_t peers_at(const struct paxos *p, uint64_t next)
     return mask;
 }
 
-/* Clients and the batch size pace new entries. Nothing paces a backlog: sent at once, it would
- * delay the heartbeats of a narrow link for longer than the lease. */
-static uint64_t window_bytes(const struct paxos *p, const struct leader_peer *peer)
-{
-    bool backlog = peer->next <= p->acceptor.chosen || peer->next < p->leader.barrier_slot;
-
-    return backlog ? peer->backlog_window : LEADER_PEER_BYTES;
-}
-
 static uint64_t window_entries(const struct leader_peer *peer)
 {
     int64_t on_the_link = peer->fastest_ns == NEVER_NS ? 0 : peer->fastest_ns / PAXOS_SLOT_GAP_NS;
@@ -315,23 +306,37 @@ static uint64_t window_entries(const struct leader_peer *peer)
                : (uint64_t)ns_min(LEADER_PEER_WINDOW + on_the_link, LEADER_PEER_WINDOW_MAX);
 }
 
-static bool has_room_in_flight(const struct paxos *p, const struct leader_peer *peer)
+static bool has_room_in_flight(const struct leader_peer *peer)
 {
     return peer->next - 1 - peer->anchor < window_entries(peer) &&
-           peer->flight_bytes < window_bytes(p, peer);
+           peer->flight_bytes < peer->window_bytes;
 }
 
 /* Those of them that get what the others get: of the rest each is sent one entry, and
  * waited for, or has enough to do. */
-static uint32_t together(const struct paxos *p, uint32_t mask, uint64_t window)
+static uint32_t together(const struct paxos *p, uint32_t mask)
 {
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct leader_peer *peer = &p->leader.peers[i];
 
-        if (peer->probing || !has_room_in_flight(p, peer) || window_bytes(p, peer) < window)
+        if (peer->probing || !has_room_in_flight(peer))
             mask &= ~(1u << i);
     }
     return mask;
+}
+
+/* The bytes that all of these members have room for. */
+static uint64_t room_of(const struct paxos *p, uint32_t mask)
+{
+    uint64_t room = UINT64_MAX;
+
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        const struct leader_peer *peer = &p->leader.peers[i];
+
+        if ((mask >> i & 1) != 0 && peer->window_bytes - peer->flight_bytes < room)
+            room = peer->window_bytes - peer->flight_bytes;
+    }
+    return room;
 }
 
 /* The slots `sent` have left for this peer. */
@@ -404,10 +409,8 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
     uint64_t window = window_entries(peer), room, bytes = 0;
     struct message *m;
 
-    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(p, peer))
+    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(peer))
         return 0;
-    room = window_bytes(p, peer) - peer->flight_bytes;
-    mask = peer->probing ? 1u << index : together(p, mask, window_bytes(p, peer));
     if (slot <= p->acceptor.floor) {
         if (p->now_ns - peer->cut_told_ns >= ms_to_ns(LEADER_RESEND_MS)) {
             peer->cut_told_ns = p->now_ns;
@@ -416,9 +419,11 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
         return 0;
     }
     if (slot < p->acceptor.log.first) {
-        read_for(p, index, room, out);
+        read_for(p, index, room_of(p, 1u << index), out);
         return 0;
     }
+    mask = peer->probing ? 1u << index : together(p, mask);
+    room = room_of(p, mask);
     m = start_accept(p, mask, slot - 1, out);
     while (slot < l->next_slot && slot - peer->next < window && bytes < room &&
            message_add(m, log_get(&p->acceptor.log, slot))) {
@@ -538,13 +543,13 @@ static void on_gap(struct paxos *p, struct leader_peer *peer, uint64_t held, uin
 static void adapt_window(const struct paxos *p, struct leader_peer *peer, uint64_t landed)
 {
     int64_t queued_ns = peer->stalest_ns - peer->fastest_ns - ms_to_ns(p->config.heartbeat_ms);
-    uint64_t window = peer->backlog_window, step = landed < window ? landed : window;
+    uint64_t window = peer->window_bytes, step = landed < window ? landed : window;
 
     if (queued_ns < lease_ns(p) / 8)
         window = window + step < LEADER_PEER_BYTES ? window + step : LEADER_PEER_BYTES;
     else if (queued_ns > lease_ns(p) / 3)
-        window = higher(window - step / 2, LEADER_BACKLOG_BYTES_MIN);
-    peer->backlog_window = window;
+        window = higher(window - step / 2, LEADER_PEER_BYTES_MIN);
+    peer->window_bytes = window;
 }
 
 void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
@@ -582,7 +587,7 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
         peer->progress_ns = p->now_ns;
         peer->probing = false;
         land(peer, m->held);
-        if (flight_bytes >= peer->backlog_window && peer->fastest_ns != NEVER_NS)
+        if (flight_bytes >= peer->window_bytes && peer->fastest_ns != NEVER_NS)
             adapt_window(p, peer, flight_bytes - peer->flight_bytes);
         peer->stalest_ns = 0;
         l->dirty = true;

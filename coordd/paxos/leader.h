@@ -21,12 +21,12 @@ enum {
     LEADER_PEER_WINDOW = 128,     /* entries sent to a near peer and not held by it */
     LEADER_PEER_WINDOW_MAX = 448, /* a distant one gets those that its link holds, too */
     LEADER_FLIGHT_MAX = 512,      /* with the last message, which may go beyond it */
-    /* ... and bytes of them, but for the last one. So much waits on a narrow link before what is
-     * sent next, and more than PAXOS_WINDOW slots never need. */
-    LEADER_PEER_BYTES = 4 * 1024 * 1024,
-    LEADER_BACKLOG_BYTES_MIN = 32 * 1024, /* the window for a backlog starts here */
-    LEADER_STALL_LEASES = 4,              /* without getting on: step down */
-    LEADER_DEAF_LEASES = 2,               /* without a quorum's answers: step down */
+    /* The window of bytes starts small and follows what the link delivers, because a heartbeat
+     * waits behind them. The last entry may go beyond it. */
+    LEADER_PEER_BYTES_MIN = 32 * 1024,
+    LEADER_PEER_BYTES = 4 * 1024 * 1024, /* PAXOS_WINDOW slots never need more */
+    LEADER_STALL_LEASES = 4,             /* without getting on: step down */
+    LEADER_DEAF_LEASES = 2,              /* without a quorum's answers: step down */
     LEADER_RESEND_MS = 150, /* without progress at a peer that has got it all: send again */
 };
 
@@ -42,7 +42,7 @@ struct leader_peer {
     uint64_t anchor;       /* what was sent behind this is in flight */
     uint64_t flight_bytes; /* so much of it */
     uint32_t lengths[LEADER_FLIGHT_MAX]; /* of each slot in flight, by slot modulo that */
-    uint64_t backlog_window;             /* bytes in flight at which no more backlog is sent */
+    uint64_t window_bytes;               /* in flight, at which no more is sent */
     uint64_t overdue_bytes;              /* in flight when probing began */
     int64_t fastest_ns;                  /* the shortest round trip on this link */
     int64_t stalest_ns;                  /* the highest age of answered_ns since held last rose */

@@ -100,7 +100,7 @@ static void test_hand_over__a_member_without_a_state_is_not_the_heir(void)
     }
 }
 
-/* The window for a backlog opens although a round trip takes more than half a lease. */
+/* The window of bytes opens although a round trip takes more than half a lease. */
 static void test_backlog__a_distant_member_catches_up_in_few_round_trips(void)
 {
     enum { SLOTS = 100, DELAY_MS = 90, ROUND_TRIPS = 14 };
