@@ -260,7 +260,10 @@ static void settle(struct state *s, struct record *r)
 void ledger_settle(struct state *s)
 {
     struct ledger *l = &s->ledger;
+    enum { AHEAD = 4 };
     for (uint32_t i = 0; i < l->touched.count; i++) {
+        if (i + AHEAD < l->touched.count)
+            __builtin_prefetch(l->touched.list[i + AHEAD], 1);
         l->touched.list[i]->touched = 0;
         settle(s, l->touched.list[i]);
     }

@@ -191,6 +191,24 @@ uint8_t *step_put_field(uint8_t *out, uint32_t field, struct slice bytes)
     return out + bytes.length;
 }
 
+/* Packs the answer at *ret, and leaves `more` bytes of room behind it. Returns its end. */
+static uint8_t *pack_head(struct arena *arena, const Coord__V1__Answer *answer, size_t more,
+                          uint8_t **ret)
+{
+    enum { REVISION_TAG = 3 << 3 };
+    /* The answer to most writes has no other field, and every member packs it. */
+    if (answer->status == COORD__V1__STATUS__OK && *answer->message == '\0' &&
+        answer->body_case == 0 && answer->revision != 0) {
+        *ret = arena_take(arena, 1 + VARINT_BYTES_MAX + more);
+        return varint_put(varint_put(*ret, REVISION_TAG), answer->revision);
+    }
+    Coord__V1__Answer copy = *answer;
+    struct narrow narrow;
+    narrow_message(&narrow, &copy.base, copy.body_case);
+    *ret = arena_take(arena, protobuf_c_message_get_packed_size(&copy.base) + more);
+    return *ret + protobuf_c_message_pack(&copy.base, *ret);
+}
+
 /* A message's fields may follow each other in any order, so a body that is packed
  * already is put behind the rest of the answer. */
 static struct slice pack_answer(struct step *step, Coord__V1__Answer *answer, enum err status,
@@ -199,12 +217,9 @@ static struct slice pack_answer(struct step *step, Coord__V1__Answer *answer, en
     answer->status = (Coord__V1__Status)status;
     answer->message = (char *)why;
     answer->revision = step->state->revision;
-    Coord__V1__Answer copy = *answer;
-    struct narrow narrow;
-    narrow_message(&narrow, &copy.base, copy.body_case);
-    size_t size = protobuf_c_message_get_packed_size(&copy.base);
-    uint8_t *bytes = arena_take(&step->state->arena, size + STEP_FIELD_BYTES_MAX + body.length);
-    uint8_t *end = bytes + protobuf_c_message_pack(&copy.base, bytes);
+    uint8_t *bytes;
+    uint8_t *end =
+        pack_head(&step->state->arena, answer, STEP_FIELD_BYTES_MAX + body.length, &bytes);
     if (body.data != NULL)
         end = step_put_field(end, field, body);
     return slice_of(bytes, (size_t)(end - bytes));
