@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Causes each symptom of docs/operating.md and runs its commands; likewise placement.md, members.md and init.md."""
+"""Causes each symptom of docs/operating.md and runs its commands; likewise placement.md, compatibility.md, init.md."""
 
 from support import cell, hosts, manual
 
@@ -57,11 +57,11 @@ class Placement(manual.Page):
 
 
 class Upgrade(manual.Page):
-    PAGE = "operate/members.md"
+    PAGE = "reference/compatibility.md"
 
     def test_the_level_is_held_and_raised(self):
         self.scene(cell.Cell(3, options=HELD))
-        self.follow("Rolling upgrade")
+        self.follow("Holding the level")
 
 
 class Init(manual.Page):
