@@ -12,7 +12,7 @@ from machine import Foreign, pids_in, say, set_niceness
 from results import Results
 from rows import Entry, Row
 from services import MEMBERS, service
-from workloads import FRESH, LOADED, OWN, RESTED, WORKLOADS, ZOOKEEPER, Workload
+from workloads import CELLS, FRESH, IDLE, LOADED, OWN, RESTED, WORKLOADS, ZOOKEEPER, Workload
 
 FAILURES = (RuntimeError, OSError, ValueError, subprocess.SubprocessError)
 WARMUP_S = 0.5
@@ -134,6 +134,9 @@ class Turns:
                     self._turn(entry, number)
 
         names = list(dict.fromkeys(entry.service for entry in entries))
+        if self._kind.name == IDLE:
+            # Two cells of one program differ by 4 % for as long as they run, which more turns cannot show.
+            self._stop(*CELLS)
         new = [name for name in names if name not in self.standing and self._kind.servers != FRESH]
         ahead = names if self._kind.together else new
         if ahead:
