@@ -82,7 +82,9 @@ def _cells(results: Results, row: Row, judged: bool) -> dict[str, str]:
         cells["width"] = f"{100 * ratio.width:.0f} %" if ratio and math.isfinite(ratio.width) else "-"
         cells["target"] = verdict(results, row)
     if beside and row.beside == OURS:
-        cells |= {"plain Coord": _figure(results, row, OURS, digits), "ratio to plain": ratio_text(beside, digits)}
+        if judged:  # the page has these figures in its comparison
+            cells["plain Coord"] = _figure(results, row, OURS, digits)
+        cells["ratio to plain"] = ratio_text(beside, digits)
     elif beside and judged:
         cells |= {TITLES[RELEASE]: _figure(results, row, RELEASE, digits),
                   "ratio to it": f"{ratio_text(beside)}: {_side(row, beside, 1, ('better', 'WORSE'))}"}
