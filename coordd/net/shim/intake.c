@@ -85,13 +85,10 @@ void intake_forget(int fd)
         client_events[fd] = 0;
 }
 
-/* A socket that gRPC has connected by itself needs an entry to hold window updates. */
-static void take_dialled(int fd, const struct connection *c)
+static void take_dialled(int fd)
 {
     int error = errno; /* gRPC registers a socket between connect and its look at errno */
     teardown_first(fd);
-    if (c == NULL && fd < CONNECTION_DESCRIPTORS_MAX)
-        connection_add(fd, &(struct connection){.kind = CONNECTION_PLAIN, .principal = ""});
     errno = error;
 }
 
@@ -109,7 +106,7 @@ INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *eve
         intake_forget(fd);
         (void)control(members_set, operation, fd, event); /* else it is read in its turn */
         if (operation == EPOLL_CTL_ADD)
-            take_dialled(fd, c);
+            take_dialled(fd);
     }
     return 0;
 }
