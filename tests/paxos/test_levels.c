@@ -250,11 +250,17 @@ static void test_levels__a_released_hold_does_not_return_with_an_absent_member(v
 
 static struct message first_hello;
 
+/* The copy asks for no answer, because the exchange that follows a question would correct it. */
 static bool copy_first_hello_of_joiner(struct cluster *cluster, struct letter *l)
 {
+    enum { ASKS_AT = 3 * 4 + 1 };
+
     if (l->from == cluster->founders && l->message.kind == MESSAGE_HELLO &&
-        first_hello.hello == NULL)
-        first_hello = (struct message){.kind = MESSAGE_HELLO, .hello = blob_ref(l->message.hello)};
+        first_hello.hello == NULL) {
+        first_hello = (struct message){.kind = MESSAGE_HELLO,
+                                       .hello = blob_copy(blob_slice(l->message.hello))};
+        first_hello.hello->data[ASKS_AT] = 0;
+    }
     return false;
 }
 
