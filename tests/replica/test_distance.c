@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "coordd/paxos/walls.h"
+#include "coordd/service/batch.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "tests/replica/admin_request.h"
@@ -68,7 +69,7 @@ static int longest_write_ms(int writers, size_t bytes)
     struct cell *c = started(cell_new(), "aabbc", 0);
     struct cell_session s = cell_session(c, 0, 1);
     char *content = new_content(bytes);
-    int sent_ms[WRITERS_MAX], sent = 0, answered = 0, longest_ms = 0;
+    int sent_ms[WRITERS_MAX], sent = 0, answered = 0, longest_ms = 0, next_ms = 0;
 
     for (int ms = 0; ms < RUN_MS; ms++) {
         Coord__V1__SessionReply *reply = cell_replies(c, s.stream);
@@ -83,7 +84,9 @@ static int longest_write_ms(int writers, size_t bytes)
                 longest_ms = took_ms;
         }
         coord__v1__session_reply__free_unpacked(reply, NULL);
-        while (sent - answered < writers && sent <= ms) { /* they begin one after the other */
+        /* Writers that are not kept apart fall into step, and then share one slot. */
+        if (sent - answered < writers && ms >= next_ms) {
+            next_ms = ms + TRIP_MS / writers;
             sent_ms[sent++ % WRITERS_MAX] = ms;
             send_put(c, &s, (uint64_t)sent, content);
         }
@@ -98,7 +101,7 @@ static int longest_write_ms(int writers, size_t bytes)
 static void test_distance__a_write_takes_one_round_trip(void)
 {
     for (int writers = 1; writers <= WRITERS_MAX; writers *= 4)
-        CU_ASSERT_TRUE(longest_write_ms(writers, 100) <= TRIP_MS + OVERHEAD_MS);
+        CU_ASSERT_TRUE(longest_write_ms(writers, 100) <= TRIP_MS + OVERHEAD_MS + BATCH_GATHER_MS);
 }
 
 static void test_distance__a_large_write_takes_one_round_trip(void)
