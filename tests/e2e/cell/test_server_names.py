@@ -6,12 +6,14 @@ import os
 import pathlib
 import socket
 import subprocess
+import time
 import unittest
 
 from support import cell, memory_cell, unshared
 
 PORT_TAKEN, NO_ADDRESS = 10, 22
 PORT = 7400
+RETRIES_S = 3
 HOSTS = "127.0.0.11 alpha\n127.0.0.12 beta\n"
 
 
@@ -95,6 +97,10 @@ class Names(unittest.TestCase):
             c.power_off(gamma)
             gamma.start(*c.arguments(3), "--listen", f"127.0.0.13:{PORT}")
             memory_cell.says(gamma, "gives seat 3 to gamma")
+            # The first refusal can come before the leader has asked anybody, so the later ones count too.
+            until = time.monotonic() + RETRIES_S
+            while time.monotonic() < until:
+                self.assertNotIn(4, [member["id"] for member in c.listing()["members"]])
             self.assertEqual(c.reboot(gamma)[3], 4)
 
     def test_every_address_of_a_name_is_dialled(self):
