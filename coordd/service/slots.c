@@ -29,8 +29,8 @@ static bool is_large(const struct service *sv, const struct batch *b)
  * Each slot costs all members a sync. So while some are under way, the next one is to carry as many
  * commands as they do: then a few slots bear whatever load there is. A distant quorum would leave
  * the disks idle that way. There a batch waits only for a part of the round trip, which grows with
- * the load. These further slots carry no further bytes, which would delay the heartbeats on a
- * narrow link. */
+ * the load. These further slots carry no further bytes, which would pile up in the log if a
+ * link is narrow. */
 static int64_t due_ns(const struct service *sv, const struct batch *b)
 {
     uint32_t outstanding = status_outstanding(sv), commands = 0;
