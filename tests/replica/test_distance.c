@@ -100,8 +100,10 @@ static int longest_write_ms(int writers, size_t bytes)
 
 static void test_distance__a_write_takes_one_round_trip(void)
 {
-    for (int writers = 1; writers <= WRITERS_MAX; writers *= 4)
-        CU_ASSERT_TRUE(longest_write_ms(writers, 100) <= TRIP_MS + OVERHEAD_MS + BATCH_GATHER_MS);
+    for (int writers = 1; writers < WRITERS_MAX; writers *= 4)
+        CU_ASSERT_TRUE(longest_write_ms(writers, 100) <= TRIP_MS + OVERHEAD_MS);
+    /* These writes arrive in every step of the clock, so a batch gathers for as long as it may. */
+    CU_ASSERT_TRUE(longest_write_ms(WRITERS_MAX, 100) <= TRIP_MS + OVERHEAD_MS + BATCH_GATHER_MS);
 }
 
 static void test_distance__a_large_write_takes_one_round_trip(void)
