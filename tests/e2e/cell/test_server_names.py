@@ -6,7 +6,6 @@ import os
 import pathlib
 import socket
 import subprocess
-import time
 import unittest
 
 from support import cell, memory_cell, unshared
@@ -98,9 +97,8 @@ class Names(unittest.TestCase):
             gamma.start(*c.arguments(3), "--listen", f"127.0.0.13:{PORT}")
             memory_cell.says(gamma, "gives seat 3 to gamma")
             # The first refusal can come before the leader has asked anybody, so the later ones count too.
-            until = time.monotonic() + RETRIES_S
-            while time.monotonic() < until:
-                self.assertNotIn(4, [member["id"] for member in c.listing()["members"]])
+            cell.stays(lambda: all(member["id"] != 4 for member in c.listing()["members"]), RETRIES_S,
+                       "the retired machine is no member")
             self.assertEqual(c.reboot(gamma)[3], 4)
 
     def test_every_address_of_a_name_is_dialled(self):
