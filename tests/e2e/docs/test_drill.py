@@ -5,6 +5,7 @@ Holders with the default lease, short commands and a watcher use a cell with TLS
 the manual's nginx and haproxy, and through the gateway."""
 
 import json
+import os
 import resource
 import time
 from unittest import mock
@@ -21,6 +22,8 @@ class Drill(hosts.Hosts):
     def setUp(self):
         release.LAST.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        if cell.FULL:  # an openssl.cnf that prefers P-384 leaves two cores too little time for 300 clients' handshakes
+            self.enterContext(mock.patch.dict(os.environ, OPENSSL_CONF=os.devnull))
         super().setUp()
         self.set_up_last_release()
         self.balancers = [self.enterContext(traffic.Balanced(name, self.folder, self.environment)) for name in ("nginx", "haproxy")]
