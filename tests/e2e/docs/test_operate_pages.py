@@ -90,12 +90,13 @@ class Security(hosts.Hosts):
     def test_users_access_lists_and_certificates(self):
         self.set_up("a")
         self.follow("Securing a cell")
-        self.sh("coordctl cert user prod carol")
         self.follow("Access lists")
+        self.sh("coordctl --tls-dir prod/admin acl get / admin", "admin: admin...")
+        self.sh("coordctl --tls-dir prod/member-1 acl set / known=read")  # locks all admins out
         self.follow("Which entry decides")
-        self.sh("coordctl --tls-dir prod/alice acl get / alice", "alice: admin...")
+        self.sh("coordctl --tls-dir prod/admin acl get / admin", "admin: admin...")
         self.follow("Several teams")
-        self.sh("coordctl --tls-dir prod/carol acl get /search auditor", "auditor: read...")
+        self.sh("coordctl --tls-dir prod/admin acl get /search auditor", "auditor: read...")
         self.follow("Renewing and revoking")
 
 
