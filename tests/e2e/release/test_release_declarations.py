@@ -48,7 +48,7 @@ def python_names(site):
 
 
 def exit_codes(tree):
-    return [found for path in tree.glob("tools/**/*.h") for found in re.findall(r"\bEXIT_\w+ = \d+", path.read_text())]
+    return [found for path in tree.glob("tools/*/**/*.h") for found in re.findall(r"\bEXIT_\w+ = \d+", path.read_text())]
 
 
 def fields(name, scope, messages):
