@@ -259,11 +259,11 @@ static void judge(struct leg *l)
 }
 
 /* Whether this failure should replace the known reason why the member is out of reach. The
- * caller's deadline may cut off an attempt that has only just begun, and a server of 0.4.0
- * declines to forward; neither says anything about the member. */
+ * caller's deadline, or the brief wait behind a proxy, may cut off an attempt that has only just
+ * begun, and a server of 0.4.0 declines to forward; none says anything about the member. */
 static bool leg_explains_failure(const struct leg *l, unsigned cause)
 {
-    if (cause == CAUSE_NO_ANSWER && now_ns() >= l->unary->search.deadline_ns)
+    if (cause == CAUSE_NO_ANSWER && now_ns() >= ns_min(l->unary->search.deadline_ns, l->detour_ns))
         return !unreached_has_failure(l->conn);
     return l->gateway == NULL || l->stream == NULL ||
            stream_status(l->stream) != STATUS_UNIMPLEMENTED;
@@ -355,12 +355,12 @@ static void leg_choose_way(struct leg *l)
 static void leg_stop_waiting(struct leg *l)
 {
     struct conn *gateway = route_after_wait(l->conn, l->stream, user_of(l));
-    l->detour_ns = NEVER_NS;
     if (gateway != NULL)
         leg_reroute(l, gateway);
     else if (l->unary->search.seeks_leader && proxy_is_used(l->unary->client) &&
              !stream_has_server(l->stream))
         leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
+    l->detour_ns = NEVER_NS;
 }
 
 static void leg_begin(struct unary *u, int64_t now)
