@@ -360,7 +360,7 @@ static void leg_stop_waiting(struct leg *l)
     else if (l->unary->search.seeks_leader && proxy_is_used(l->unary->client) &&
              !stream_has_server(l->stream))
         leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
-    l->detour_ns = NEVER_NS;
+    l->detour_ns = NEVER_NS; /* last, because leg_explains_failure reads it */
 }
 
 static void leg_begin(struct unary *u, int64_t now)
