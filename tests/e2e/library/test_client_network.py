@@ -6,10 +6,12 @@ members through UNIX sockets in the file system, so no packet leaves the namespa
 
 import concurrent.futures
 import contextlib
+import ctypes
 import json
 import os
 import pathlib
 import queue
+import select
 import socket
 import sys
 import threading
@@ -21,6 +23,7 @@ from support.secure import REQUIRE, Certs
 
 ISOLATED = ["unshare", "-rnm", "sh", "-c",
             'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
+CLONE_NEWNET = 0x40000000
 
 
 def in_background(function, *arguments):
@@ -67,15 +70,37 @@ def only_local_port(port):
         setting.write_bytes(before)
 
 
+def in_new_network(function):
+    """Calls it in a thread that has its own network namespace, which its processes inherit."""
+    def run():
+        if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), "unshare")
+        cell.run(["sh", "-c", "PATH=$PATH:/usr/sbin; ip link set lo up"], check=True)
+        return function()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        return pool.submit(run).result()
+
+
+def refused_connections():
+    """Counts them in the network namespace of this thread."""
+    lines = pathlib.Path("/proc/thread-self/net/snmp").read_text(encoding="ascii").splitlines()
+    names, values = (line.split() for line in lines if line.startswith("Tcp:"))
+    return int(values[names.index("AttemptFails")])
+
+
 @unittest.skipUnless("--isolated" in sys.argv, "needs network and mount namespaces")
 class ClientNetwork(unittest.TestCase):
-    def client_of(self, server, delay_s=0.0):
-        """Returns a function that runs a coordctl which reaches this server and no other."""
+    def proxy_of(self, server, delay_s=0.0):
+        """Returns an endpoint that leads to this server from any network namespace."""
         path = server.directory + ".sock"
         listener = self.enterContext(socket.create_server(path, family=socket.AF_UNIX))
         in_background(forward, listener, server.port, delay_s)
-        return lambda *arguments: cell.run(
-            [*ISOLATED, cell.COORDCTL, "--endpoints", "unix:" + path, *arguments])
+        return "unix:" + path
+
+    def client_of(self, server, delay_s=0.0):
+        """Returns a function that runs a coordctl which reaches this server and no other."""
+        endpoint = self.proxy_of(server, delay_s)
+        return lambda *arguments: cell.run([*ISOLATED, cell.COORDCTL, "--endpoints", endpoint, *arguments])
 
     def cell_without_forwarding(self, *options):
         release.V0_4.build()
@@ -111,6 +136,22 @@ class ClientNetwork(unittest.TestCase):
             reply = wire.call(server.address, "/grpc.health.v1.Health/Check",
                               wire.message((1, b"coord.v1.Leader")))
             self.assertEqual(reply.messages, [wire.message((1, status))])
+
+    def test_the_brief_wait_behind_a_proxy_does_not_replace_the_reason(self):
+        own = self.cell_without_forwarding()
+        leader, endpoint = own.leader(), self.proxy_of(own.followers()[0])
+
+        def refuse_and_fall_silent():
+            # After 4 s the handshake times out, and that rightly becomes the reason.
+            with own.begin("--endpoints", endpoint, "--deadline", "3900ms", "get", "/ready") as client:
+                cell.until(lambda: refused_connections() >= 3, 5, "the client is refused")
+                # Every later wait ends without an answer, as it does for a client that gets no CPU.
+                with socket.create_server(("127.0.0.1", leader.port)) as silent:
+                    self.assertEqual(client.wait(), 69)
+                    self.assertTrue(select.select([silent], [], [], 0)[0], "the client tried again")
+                return client.complained()
+        self.assertIn(f"{leader.address} cannot be reached from here: connection refused",
+                      in_new_network(refuse_and_fall_silent).splitlines()[0])
 
     def test_doctor_tells_a_firewall_from_a_hung_member_if_heartbeats_are_rare(self):
         own = self.cell_without_forwarding("--heartbeat-ms", "1500")
