@@ -131,7 +131,7 @@ spec:
               app.kubernetes.io/instance: "coord"
       containers:
         - name: coordd
-          image: "coord:0.6.0"
+          image: "coord:0.7.0"
           imagePullPolicy: IfNotPresent
           command: [coordd, serve, --dir, /var/lib/coord/data, --config, /etc/coord/coordd.conf]
           env:  # for `kubectl exec`
