@@ -3,6 +3,7 @@ add_library(coord_paxos STATIC
     distance.c
     effects.c
     election.c
+    flow.c
     follower.c
     health.c
     hello.c

@@ -30,7 +30,7 @@ void distance_on_fastest(struct paxos *p)
     int64_t negated[PAXOS_MEMBERS_MAX];
 
     for (uint32_t i = 0; i < p->membership.places; i++)
-        negated[i] = -p->leader.peers[i].fastest_ns;
+        negated[i] = -p->leader.peers[i].flow.fastest_ns;
     p->distances.leader_ns = to_a_quorum(p, negated);
 }
 

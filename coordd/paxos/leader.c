@@ -6,9 +6,6 @@
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
 
-_Static_assert(LEADER_PEER_WINDOW_MAX + MESSAGE_ENTRIES_MAX <= LEADER_FLIGHT_MAX,
-               "lengths has room");
-
 static int64_t lease_ns(const struct paxos *p)
 {
     return ms_to_ns(p->config.lease_ms);
@@ -136,21 +133,14 @@ static void propose_found(struct paxos *p, struct cell_config *list, struct paxo
     }
 }
 
-static void reset_window(struct leader_peer *peer)
-{
-    peer->window_bytes = LEADER_PEER_BYTES_MIN;
-    peer->fastest_ns = NEVER_NS;
-}
-
 void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
 {
     struct leader_peer *peer = &p->leader.peers[place];
 
-    *peer = (struct leader_peer){.next = held + 1, .anchor = held};
+    *peer = (struct leader_peer){.listed_ns = p->now_ns};
     peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
     peer->firm_until_ns = LEADER_LONG_AGO_NS;
-    peer->progress_ns = peer->listed_ns = p->now_ns;
-    reset_window(peer);
+    flow_init(&peer->flow, held, p->now_ns);
 }
 
 void leader_begin(struct paxos *p, struct paxos_effects *out)
@@ -292,24 +282,9 @@ static uint32_t peers_at(const struct paxos *p, uint64_t next)
 
     for (uint32_t i = 0; i < p->membership.places; i++)
         if (i != p->membership.self && (p->up_mask >> i & 1) != 0 &&
-            p->leader.peers[i].next == next && p->leader.peers[i].read_token == 0)
+            p->leader.peers[i].flow.next == next && p->leader.peers[i].flow.read_token == 0)
             mask |= 1u << i;
     return mask;
-}
-
-static uint64_t window_entries(const struct leader_peer *peer)
-{
-    int64_t on_the_link = peer->fastest_ns == NEVER_NS ? 0 : peer->fastest_ns / PAXOS_SLOT_GAP_NS;
-
-    return peer->probing
-               ? 1
-               : (uint64_t)ns_min(LEADER_PEER_WINDOW + on_the_link, LEADER_PEER_WINDOW_MAX);
-}
-
-static bool has_room_in_flight(const struct leader_peer *peer)
-{
-    return peer->next - 1 - peer->anchor < window_entries(peer) &&
-           peer->flight_bytes < peer->window_bytes;
 }
 
 /* Those of them that get what the others get: of the rest each is sent one entry, and
@@ -317,9 +292,9 @@ static bool has_room_in_flight(const struct leader_peer *peer)
 static uint32_t together(const struct paxos *p, uint32_t mask)
 {
     for (uint32_t i = 0; i < p->membership.places; i++) {
-        const struct leader_peer *peer = &p->leader.peers[i];
+        const struct flow *flow = &p->leader.peers[i].flow;
 
-        if (peer->probing || !has_room_in_flight(peer))
+        if (flow->probing || !flow_has_room(flow))
             mask &= ~(1u << i);
     }
     return mask;
@@ -331,58 +306,19 @@ static uint64_t room_of(const struct paxos *p, uint32_t mask)
     uint64_t room = UINT64_MAX;
 
     for (uint32_t i = 0; i < p->membership.places; i++) {
-        const struct leader_peer *peer = &p->leader.peers[i];
+        const struct flow *flow = &p->leader.peers[i].flow;
 
-        if ((mask >> i & 1) != 0 && peer->window_bytes - peer->flight_bytes < room)
-            room = peer->window_bytes - peer->flight_bytes;
+        if ((mask >> i & 1) != 0 && flow_room_bytes(flow) < room)
+            room = flow_room_bytes(flow);
     }
     return room;
 }
 
-/* The slots `sent` have left for this peer. */
-static void take_off(struct leader_peer *peer, const struct message *sent)
-{
-    for (uint32_t i = 0; i < sent->entries_count; i++) {
-        uint32_t length = (uint32_t)sent->entries[i].value->length;
-
-        peer->lengths[peer->next++ % LEADER_FLIGHT_MAX] = length;
-        peer->flight_bytes += length;
-    }
-}
-
-/* Slots to here are in flight no more; what is to be sent next is at least behind them. */
-static void land(struct leader_peer *peer, uint64_t slot)
-{
-    while (peer->anchor < slot && peer->anchor + 1 < peer->next)
-        peer->flight_bytes -= peer->lengths[++peer->anchor % LEADER_FLIGHT_MAX];
-    peer->anchor = peer->anchor > slot ? peer->anchor : slot;
-    peer->next = peer->next > peer->anchor ? peer->next : peer->anchor + 1;
-}
-
-/* Nothing counts as in flight: what is behind `held` is sent again. */
-static void go_back(struct leader_peer *peer, uint64_t held)
-{
-    peer->anchor = held;
-    peer->next = held + 1;
-    peer->flight_bytes = 0;
-    peer->gap_held = held;
-    peer->gap_round = GAP_ROUND_OPEN;
-    peer->read_token = 0;
-}
-
 static void advance_peers(struct paxos *p, uint32_t mask, const struct message *sent)
 {
-    for (uint32_t i = 0; i < p->membership.places; i++) {
-        struct leader_peer *peer = &p->leader.peers[i];
-
-        if ((mask >> i & 1) == 0)
-            continue;
-        if (peer->anchor + 1 == peer->next)
-            peer->progress_ns = p->now_ns; /* nothing was in flight */
-        if (peer->gap_round == GAP_ROUND_OPEN)
-            peer->gap_round = p->leader.round;
-        take_off(peer, sent);
-    }
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if ((mask >> i & 1) != 0)
+            flow_on_sent(&p->leader.peers[i].flow, sent, p->now_ns);
 }
 
 /* What is no longer in memory is read for one member at a time. */
@@ -391,10 +327,10 @@ static void read_for(struct paxos *p, uint32_t index, uint64_t room, struct paxo
     struct leader_peer *peer = &p->leader.peers[index];
     struct paxos_read *read = paxos_effects_read(out);
 
-    peer->read_token = ++p->last_token;
-    read->token = peer->read_token;
-    read->first_slot = peer->next;
-    read->last_slot = peer->probing ? peer->next : p->acceptor.log.first - 1;
+    peer->flow.read_token = ++p->last_token;
+    read->token = peer->flow.read_token;
+    read->first_slot = peer->flow.next;
+    read->last_slot = peer->flow.probing ? peer->flow.next : p->acceptor.log.first - 1;
     read->bytes_max = room < READ_BYTES_MAX ? room : READ_BYTES_MAX;
 }
 
@@ -404,15 +340,15 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
 {
     struct leader *l = &p->leader;
     struct leader_peer *peer = &l->peers[index];
-    uint64_t slot = peer->next;
-    uint32_t mask = peers_at(p, peer->next);
-    uint64_t window = window_entries(peer), room, bytes = 0;
+    uint64_t slot = peer->flow.next;
+    uint32_t mask = peers_at(p, peer->flow.next);
+    uint64_t window = flow_window_entries(&peer->flow), room, bytes = 0;
     struct message *m;
 
-    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !has_room_in_flight(peer))
+    if ((mask >> index & 1) == 0 || slot >= l->next_slot || !flow_has_room(&peer->flow))
         return 0;
     if (slot <= p->acceptor.floor) {
-        if (p->now_ns - peer->cut_told_ns >= ms_to_ns(LEADER_RESEND_MS)) {
+        if (p->now_ns - peer->cut_told_ns >= ms_to_ns(FLOW_RESEND_MS)) {
             peer->cut_told_ns = p->now_ns;
             learner_tell_cut(p, index, slot, out);
         }
@@ -422,10 +358,10 @@ static uint32_t send_entries(struct paxos *p, uint32_t index, struct paxos_effec
         read_for(p, index, room_of(p, 1u << index), out);
         return 0;
     }
-    mask = peer->probing ? 1u << index : together(p, mask);
+    mask = peer->flow.probing ? 1u << index : together(p, mask);
     room = room_of(p, mask);
     m = start_accept(p, mask, slot - 1, out);
-    while (slot < l->next_slot && slot - peer->next < window && bytes < room &&
+    while (slot < l->next_slot && slot - peer->flow.next < window && bytes < room &&
            message_add(m, log_get(&p->acceptor.log, slot))) {
         bytes += m->entries[m->entries_count - 1].value->length;
         slot++;
@@ -442,9 +378,9 @@ static void send_heartbeats(struct paxos *p, uint32_t told, struct paxos_effects
 
         if ((p->up_mask >> i & 1) == 0 || i == p->membership.self || (told >> i & 1) != 0)
             continue;
-        mask = peers_at(p, p->leader.peers[i].next) & ~told;
+        mask = peers_at(p, p->leader.peers[i].flow.next) & ~told;
         mask |= 1u << i; /* also while a read for it is under way */
-        start_accept(p, mask, p->leader.peers[i].next - 1, out);
+        start_accept(p, mask, p->leader.peers[i].flow.next - 1, out);
         told |= mask;
     }
 }
@@ -487,13 +423,6 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
 
 /* ---- counting ---- */
 
-static void rewind_peer(struct paxos *p, struct leader_peer *peer)
-{
-    go_back(peer, peer->held > 0 ? peer->held : peer->anchor);
-    peer->progress_ns = p->now_ns;
-    p->leader.dirty = true;
-}
-
 /* The change of voters is chosen. This step must not tell so under the lease (RC4). */
 static void end_reign(struct paxos *p, struct paxos_effects *out)
 {
@@ -525,39 +454,11 @@ static void count(struct paxos *p, struct paxos_effects *out)
         leader_found(p, out);
 }
 
-/* Every message behind a gap reports it. One rewinding is enough, unless the peer has seen a
- * message that left behind what was sent again: else two in flight beget four, and a narrow link
- * carries nothing but the same entries. */
-static void on_gap(struct paxos *p, struct leader_peer *peer, uint64_t held, uint64_t round)
-{
-    if (peer->next <= held + 1 || held >= p->leader.next_slot ||
-        (peer->gap_held == held && round <= peer->gap_round))
-        return;
-    peer->held = held > peer->held ? held : peer->held;
-    go_back(peer, held);
-    p->leader.dirty = true;
-}
-
-/* `landed` bytes have left a full window. In each round trip it doubles while messages queue for
- * less than an eighth of the lease, and halves if they queue for more than a third. */
-static void adapt_window(const struct paxos *p, struct leader_peer *peer, uint64_t landed)
-{
-    int64_t queued_ns = peer->stalest_ns - peer->fastest_ns - ms_to_ns(p->config.heartbeat_ms);
-    uint64_t window = peer->window_bytes, step = landed < window ? landed : window;
-
-    if (queued_ns < lease_ns(p) / 8)
-        window = window + step < LEADER_PEER_BYTES ? window + step : LEADER_PEER_BYTES;
-    else if (queued_ns > lease_ns(p) / 3)
-        window = higher(window - step / 2, LEADER_PEER_BYTES_MIN);
-    peer->window_bytes = window;
-}
-
 void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
                         struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
     struct leader_peer *peer = &l->peers[from];
-    uint64_t flight_bytes = higher(peer->flight_bytes, peer->probing ? peer->overdue_bytes : 0);
 
     if (p->role != PAXOS_LEADER || m->ballot != l->ballot)
         return;
@@ -565,36 +466,26 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
     if (m->round != 0 && m->round <= l->round && l->round - m->round < LEADER_ROUNDS) {
         int64_t sent_ns = l->round_sent_ns[m->round % LEADER_ROUNDS];
 
-        if (sent_ns > peer->progress_ns && peer->arrived_ns <= peer->progress_ns)
-            peer->arrived_ns = p->now_ns;
-        peer->stalest_ns = ns_max(peer->stalest_ns, p->now_ns - peer->answered_ns);
+        if (flow_on_answer(&peer->flow, sent_ns, peer->answered_ns, p->now_ns))
+            distance_on_fastest(p);
         peer->answered_ns = ns_max(peer->answered_ns, sent_ns);
         peer->low = m->low;
         peer->granting = m->granted;
         health_on_accepted(peer, m, p->now_ns - sent_ns);
-        if (p->now_ns - sent_ns < peer->fastest_ns) {
-            peer->fastest_ns = p->now_ns - sent_ns;
-            distance_on_fastest(p);
-        }
         peer->answered_round = m->round > peer->answered_round ? m->round : peer->answered_round;
         if (m->granted)
             lease_granted(p, from, m->round);
     }
-    if (m->held < l->next_slot && (m->held > peer->held || m->held >= peer->next)) {
+    if (m->held < l->next_slot && (m->held > peer->held || m->held >= peer->flow.next)) {
         /* The second also without the first: what it held once, lost, and got back
          * from another. */
         peer->held = m->held > peer->held ? m->held : peer->held;
-        peer->progress_ns = p->now_ns;
-        peer->probing = false;
-        land(peer, m->held);
-        if (flight_bytes >= peer->window_bytes && peer->fastest_ns != NEVER_NS)
-            adapt_window(p, peer, flight_bytes - peer->flight_bytes);
-        peer->stalest_ns = 0;
+        flow_on_held(&peer->flow, m->held, p->config.lease_ms, p->config.heartbeat_ms, p->now_ns);
         l->dirty = true;
     }
     rollback_on_accepted(p, from, m);
-    if (m->gap)
-        on_gap(p, peer, m->held, m->round);
+    if (m->gap && m->held < l->next_slot && flow_on_gap(&peer->flow, m->held, m->round))
+        l->dirty = true;
     count(p, out);
 }
 
@@ -614,14 +505,14 @@ bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_e
         struct leader_peer *peer = &p->leader.peers[i];
         struct message *m;
 
-        if (peer->read_token == 0 || peer->read_token != e->token)
+        if (peer->flow.read_token == 0 || peer->flow.read_token != e->token)
             continue;
-        peer->read_token = 0;
+        peer->flow.read_token = 0;
         p->leader.dirty = true;
-        if (e->entries_count == 0 || e->entries[0].slot != peer->next)
+        if (e->entries_count == 0 || e->entries[0].slot != peer->flow.next)
             return true;
-        m = start_accept(p, 1u << i, peer->next - 1, out);
-        for (uint32_t k = 0; k < e->entries_count && (k == 0 || !peer->probing); k++)
+        m = start_accept(p, 1u << i, peer->flow.next - 1, out);
+        for (uint32_t k = 0; k < e->entries_count && (k == 0 || !peer->flow.probing); k++)
             if (!message_add(m, &e->entries[k]))
                 break;
         advance_peers(p, 1u << i, m);
@@ -634,16 +525,17 @@ bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_e
 
 void leader_on_link(struct paxos *p, uint32_t from, bool up, struct paxos_effects *out)
 {
+    struct leader_peer *peer = &p->leader.peers[from];
+
     (void)out;
     if (p->role != PAXOS_LEADER)
         return;
     if (up)
         p->leader.heartbeat_at_ns = p->now_ns;
-    p->leader.peers[from].probing = false;
-    p->leader.peers[from].granting = false;
-    reset_window(&p->leader.peers[from]);
+    peer->granting = false;
+    flow_on_link(&peer->flow, peer->held, p->now_ns);
     distance_on_fastest(p);
-    rewind_peer(p, &p->leader.peers[from]);
+    p->leader.dirty = true;
 }
 
 void leader_tick(struct paxos *p, struct paxos_effects *out)
@@ -666,21 +558,9 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
         }
         return;
     }
-    for (uint32_t i = 0; i < p->membership.places; i++) {
-        struct leader_peer *peer = &l->peers[i];
-
-        /* Until it has answered what left behind them, they may be on their way. Sent again all
-         * the same, they would keep a narrow link from ever carrying anything else. */
-        if (i != p->membership.self && peer->next > peer->anchor + 1 &&
-            peer->arrived_ns > peer->progress_ns &&
-            p->now_ns - peer->arrived_ns > ms_to_ns(LEADER_RESEND_MS)) {
-            /* Its disk is full or stands still, or the link lost something. */
-            if (!peer->probing)
-                peer->overdue_bytes = peer->flight_bytes;
-            peer->probing = true;
-            rewind_peer(p, peer);
-        }
-    }
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if (i != p->membership.self && flow_tick(&l->peers[i].flow, l->peers[i].held, p->now_ns))
+            l->dirty = true;
 }
 
 /* ---- rounds, for reads by quorum and for the lease ---- */

@@ -1,4 +1,4 @@
-/* leader.h - phase 2: proposing and counting. lease.h has the lease.
+/* leader.h - phase 2: proposing and counting. lease.h has the lease, and flow.h flow control.
  *
  * Invariants:
  *   L1  a slot counts as chosen by what an accept quorum holds durably in this
@@ -11,55 +11,32 @@
 #ifndef COORD_PAXOS_LEADER_H
 #define COORD_PAXOS_LEADER_H
 
+#include "coordd/paxos/flow.h"
 #include "coordd/paxos/lease.h"
 #include "coordd/paxos/membership.h"
 #include "libcoord/base/histogram.h"
 
 enum {
-    LEADER_ROUNDS = 512,          /* rounds whose sending times are remembered */
-    LEADER_ROUND_MIN_MS = 2,      /* a round is shared by what is sent within this time */
-    LEADER_PEER_WINDOW = 128,     /* entries sent to a near peer and not held by it */
-    LEADER_PEER_WINDOW_MAX = 448, /* a distant one gets those that its link holds, too */
-    LEADER_FLIGHT_MAX = 512,      /* with the last message, which may go beyond it */
-    /* The window of bytes starts small and follows what the link delivers, because a heartbeat
-     * waits behind them. The last entry may go beyond it. */
-    LEADER_PEER_BYTES_MIN = 32 * 1024,
-    LEADER_PEER_BYTES = 4 * 1024 * 1024, /* PAXOS_WINDOW slots never need more */
-    LEADER_STALL_LEASES = 4,             /* without getting on: step down */
-    LEADER_DEAF_LEASES = 2,              /* without a quorum's answers: step down */
-    LEADER_RESEND_MS = 150, /* without progress at a peer that has got it all: send again */
+    LEADER_ROUNDS = 512,     /* rounds whose sending times are remembered */
+    LEADER_ROUND_MIN_MS = 2, /* a round is shared by what is sent within this time */
+    LEADER_STALL_LEASES = 4, /* without getting on: step down */
+    LEADER_DEAF_LEASES = 2,  /* without a quorum's answers: step down */
 };
 
 /* Of a time: never in this reign. */
 #define LEADER_LONG_AGO_NS (INT64_MIN / 2)
 
-/* Of a gap: what closes it was not sent yet. */
-#define GAP_ROUND_OPEN UINT64_MAX
-
 struct leader_peer {
-    uint64_t next;         /* slot to send next */
-    uint64_t held;         /* durable there: chosen or accepted in this ballot; 0: not known */
-    uint64_t anchor;       /* what was sent behind this is in flight */
-    uint64_t flight_bytes; /* so much of it */
-    uint32_t lengths[LEADER_FLIGHT_MAX]; /* of each slot in flight, by slot modulo that */
-    uint64_t window_bytes;               /* in flight, at which no more is sent */
-    uint64_t overdue_bytes;              /* in flight when probing began */
-    int64_t fastest_ns;                  /* the shortest round trip on this link */
-    int64_t stalest_ns;                  /* the highest age of answered_ns since held last rose */
-    bool granting;                       /* its last answer granted the lease */
+    struct flow flow;
+    uint64_t held; /* durable there: chosen or accepted in this ballot; 0: not known */
+    bool granting; /* its last answer granted the lease */
     uint64_t answered_round;
-    int64_t listed_ns;     /* since when this leader has had it as a peer */
-    int64_t answered_ns;   /* sending time of the latest round it answered */
-    int64_t granted_ns;    /* ... and granted the lease for */
-    int64_t firm_until_ns; /* the firm part of its grants lasts until then, by our clock */
-    uint64_t gap_held;     /* what it said when it last reported a gap, */
-    uint64_t gap_round;    /* and the round in which it was sent what closes that */
-    int64_t cut_told_ns;   /* when it was last told that what it lacks was cut */
-    int64_t progress_ns;   /* when held last rose, or nothing was outstanding */
-    int64_t arrived_ns;    /* when it first answered what left after that: links keep the order */
-    bool probing;          /* it got on with nothing that was sent: one entry at a time */
-    bool low;              /* as it said last: its disk is full */
-    uint64_t read_token;   /* of a read from the storage under way, 0: none */
+    int64_t listed_ns;            /* since when this leader has had it as a peer */
+    int64_t answered_ns;          /* sending time of the latest round it answered */
+    int64_t granted_ns;           /* ... and granted the lease for */
+    int64_t firm_until_ns;        /* the firm part of its grants lasts until then, by our clock */
+    int64_t cut_told_ns;          /* when it was last told that what it lacks was cut */
+    bool low;                     /* as it said last: its disk is full */
     struct histogram round_trips; /* to the first answer in each round; only shown */
     int64_t trip_ns;              /* the recent ones, smoothed */
     uint32_t fitness, unlinked;   /* as it said last */

@@ -165,7 +165,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
     ret->trip_ns = peer->trip_ns;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;
     ret->ready = ret->alive && ret->has_state && peer->held >= p->leader.barrier_slot &&
-                 ret->behind <= PAXOS_READY_SLOTS && !(peer->low && peer->probing);
+                 ret->behind <= PAXOS_READY_SLOTS && !(peer->low && peer->flow.probing);
 }
 
 void paxos_peer(const struct paxos *p, uint32_t id, struct paxos_peer *ret)

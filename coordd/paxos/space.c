@@ -89,7 +89,7 @@ const char *paxos_why_no_heir(const struct paxos *p, uint32_t member)
     known = &p->leader.peers[membership_index(&p->membership, member)];
     if (!peer.alive ||
         ns_min(p->leader.lease.granted_ns, p->now_ns) - known->answered_ns - ms_to_ns(HEIR_LAG_MS) >
-            known->fastest_ns)
+            known->flow.fastest_ns)
         return "it does not answer the leader";
     if (!peer.ready)
         return "it has not caught up with the leader";
@@ -103,7 +103,7 @@ static bool can_lead_soon(const struct paxos *p, uint32_t index)
 
 static bool is_much_nearer(const struct leader_peer *a, const struct leader_peer *b)
 {
-    return a->fastest_ns < b->fastest_ns / 2 - ms_to_ns(HEIR_NEAR_MS);
+    return a->flow.fastest_ns < b->flow.fastest_ns / 2 - ms_to_ns(HEIR_NEAR_MS);
 }
 
 /* The higher priority wins, then the member nearer to this leader, then the longer log. */

@@ -1,0 +1,161 @@
+/* flow.c - see flow.h. */
+#include "coordd/paxos/flow.h"
+
+#include "coordd/paxos/paxos.h"
+#include "libcoord/base/units.h"
+
+_Static_assert(FLOW_ENTRIES_MAX + MESSAGE_ENTRIES_MAX <= FLOW_RING, "lengths has room");
+
+/* Of a gap: what closes it was not sent yet. */
+#define GAP_ROUND_OPEN UINT64_MAX
+
+static uint64_t higher(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void reset_window(struct flow *f)
+{
+    f->window_bytes = FLOW_BYTES_MIN;
+    f->fastest_ns = NEVER_NS;
+}
+
+void flow_init(struct flow *f, uint64_t held, int64_t now_ns)
+{
+    *f = (struct flow){.next = held + 1, .anchor = held, .progress_ns = now_ns};
+    reset_window(f);
+}
+
+/* ---- sending ---- */
+
+uint64_t flow_window_entries(const struct flow *f)
+{
+    int64_t on_the_link = f->fastest_ns == NEVER_NS ? 0 : f->fastest_ns / PAXOS_SLOT_GAP_NS;
+
+    return f->probing ? 1 : (uint64_t)ns_min(FLOW_ENTRIES + on_the_link, FLOW_ENTRIES_MAX);
+}
+
+bool flow_has_room(const struct flow *f)
+{
+    return f->next - 1 - f->anchor < flow_window_entries(f) && f->flight_bytes < f->window_bytes;
+}
+
+uint64_t flow_room_bytes(const struct flow *f)
+{
+    return f->window_bytes - f->flight_bytes;
+}
+
+void flow_on_sent(struct flow *f, const struct message *sent, int64_t now_ns)
+{
+    if (f->anchor + 1 == f->next)
+        f->progress_ns = now_ns; /* nothing was in flight */
+    if (f->gap_round == GAP_ROUND_OPEN)
+        f->gap_round = sent->round;
+    for (uint32_t i = 0; i < sent->entries_count; i++) {
+        uint32_t length = (uint32_t)sent->entries[i].value->length;
+
+        f->lengths[f->next++ % FLOW_RING] = length;
+        f->flight_bytes += length;
+    }
+}
+
+/* ---- answers ---- */
+
+bool flow_on_answer(struct flow *f, int64_t sent_ns, int64_t answered_ns, int64_t now_ns)
+{
+    if (sent_ns > f->progress_ns && f->arrived_ns <= f->progress_ns)
+        f->arrived_ns = now_ns;
+    f->stalest_ns = ns_max(f->stalest_ns, now_ns - answered_ns);
+    if (now_ns - sent_ns >= f->fastest_ns)
+        return false;
+    f->fastest_ns = now_ns - sent_ns;
+    return true;
+}
+
+/* Slots to here are in flight no more; what is to be sent next is at least behind them. */
+static void land(struct flow *f, uint64_t slot)
+{
+    while (f->anchor < slot && f->anchor + 1 < f->next)
+        f->flight_bytes -= f->lengths[++f->anchor % FLOW_RING];
+    f->anchor = higher(f->anchor, slot);
+    f->next = higher(f->next, f->anchor + 1);
+}
+
+/* `landed` bytes have left a full window. In each round trip it doubles while messages queue for
+ * less than an eighth of the lease, and halves if they queue for more than a third. */
+static void adapt_window(struct flow *f, uint64_t landed, uint32_t lease_ms, uint32_t heartbeat_ms)
+{
+    int64_t queued_ns = f->stalest_ns - f->fastest_ns - ms_to_ns(heartbeat_ms);
+    uint64_t window = f->window_bytes, step = landed < window ? landed : window;
+
+    if (queued_ns < ms_to_ns(lease_ms) / 8)
+        window = window + step < FLOW_BYTES_MAX ? window + step : FLOW_BYTES_MAX;
+    else if (queued_ns > ms_to_ns(lease_ms) / 3)
+        window = higher(window - step / 2, FLOW_BYTES_MIN);
+    f->window_bytes = window;
+}
+
+void flow_on_held(struct flow *f, uint64_t held, uint32_t lease_ms, uint32_t heartbeat_ms,
+                  int64_t now_ns)
+{
+    uint64_t flight_bytes = higher(f->flight_bytes, f->probing ? f->overdue_bytes : 0);
+
+    f->progress_ns = now_ns;
+    f->probing = false;
+    land(f, held);
+    if (flight_bytes >= f->window_bytes && f->fastest_ns != NEVER_NS)
+        adapt_window(f, flight_bytes - f->flight_bytes, lease_ms, heartbeat_ms);
+    f->stalest_ns = 0;
+}
+
+/* ---- sending again ---- */
+
+/* Nothing counts as in flight: what is behind `held` is sent again. */
+static void go_back(struct flow *f, uint64_t held)
+{
+    f->anchor = held;
+    f->next = held + 1;
+    f->flight_bytes = 0;
+    f->gap_held = held;
+    f->gap_round = GAP_ROUND_OPEN;
+    f->read_token = 0;
+}
+
+static void start_over(struct flow *f, uint64_t held, int64_t now_ns)
+{
+    go_back(f, held > 0 ? held : f->anchor);
+    f->progress_ns = now_ns;
+}
+
+/* Every message behind a gap reports it. One rewinding is enough, unless the follower has seen a
+ * message that left behind what was sent again: else two in flight beget four, and a narrow link
+ * carries nothing but the same entries. */
+bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round)
+{
+    if (f->next <= held + 1 || (f->gap_held == held && round <= f->gap_round))
+        return false;
+    go_back(f, held);
+    return true;
+}
+
+void flow_on_link(struct flow *f, uint64_t held, int64_t now_ns)
+{
+    f->probing = false;
+    reset_window(f);
+    start_over(f, held, now_ns);
+}
+
+/* Until it has answered what left behind them, the entries may be on their way. Sent again all the
+ * same, they would keep a narrow link from ever carrying anything else. */
+bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns)
+{
+    if (f->next == f->anchor + 1 || f->arrived_ns <= f->progress_ns ||
+        now_ns - f->arrived_ns <= ms_to_ns(FLOW_RESEND_MS))
+        return false;
+    /* Its disk is full or stands still, or the link lost something. */
+    if (!f->probing)
+        f->overdue_bytes = f->flight_bytes;
+    f->probing = true;
+    start_over(f, held, now_ns);
+    return true;
+}
