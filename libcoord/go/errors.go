@@ -15,6 +15,7 @@ const (
 	ErrLockHeld      Code = "LOCK_HELD"       // a try found the lock held
 	ErrTimeout       Code = "TIMEOUT"         // the time of MaxWait has passed, or the cell was too slow
 	ErrLost          Code = "LOST"            // the lock was lost during the work; see LostError
+	ErrReleased      Code = "RELEASED"        // the work has returned, so its grant has ended; see Grant.Err
 	ErrNoNode        Code = "NO_NODE"         // the node does not exist
 	ErrNoLeader      Code = "NOT_HELD"        // nobody leads the election
 	ErrNodeExists    Code = "NODE_EXISTS"     // the condition IfAbsent does not hold

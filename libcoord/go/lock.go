@@ -28,24 +28,31 @@ func (g Grant) SafeFor() time.Duration {
 	return left
 }
 
-// Err returns a [*LostError] once the work must stop because of the lock, and
-// nil until then. Like SafeFor, it reads the clocks.
+// Err returns nil while the grant is held, and a [*LostError] once the lock is
+// lost. Like SafeFor, it reads the clocks.
+//
+// If the work has returned without a loss, the error matches [ErrReleased] and
+// not [ErrLost]. That stops goroutines that the work has left behind.
 func (g Grant) Err() error {
 	if g.lease == nil {
 		return nil
 	}
-	if _, lost := g.lease.state(); lost != nil {
+	switch left, lost := g.lease.state(); {
+	case lost != nil:
 		return lost
+	case left == 0: // without a loss, only the end of the work takes the time away
+		return &Error{Path: g.lease.path, Code: ErrReleased, Text: "the work has returned, and the lock is released"}
+	default:
+		return nil
 	}
-	return nil
 }
 
 // WithLock waits for the lock of path, calls work, and releases the lock when
 // work has returned or panicked. Waiters are served in order. The lock is not
 // reentrant: a nested call for the same path waits like any other.
 //
-// The context of work ends with ctx, and before the lock can pass on. In the
-// latter case WithLock returns a [*LostError], even if work returns nil.
+// The context of work ends with ctx, at a loss, and before the release. After
+// a loss WithLock returns a [*LostError], even if work returns nil.
 // Otherwise it returns what work returned. If ctx ends during the wait,
 // WithLock leaves the queue and returns an error that matches ctx.Err().
 func (c *Cell) WithLock(ctx context.Context, path string, work func(context.Context, Grant) error, options ...LockOption) error {

@@ -49,9 +49,10 @@ export interface Grant {
   /** Names this grant to the cell. */
   readonly sequencer: string;
   /**
-   * Aborts when the work must stop: with a {@link LostError} before the lock can pass on, or with
-   * the reason of the caller's signal. Reading this property reads the clocks, so synchronous code
-   * can call `grant.signal.throwIfAborted()`.
+   * Aborts when the work must stop, which is always before the lock can pass on. The reason is a
+   * {@link LostError} at a loss, the reason of the caller's signal, or a {@link CoordError} with the
+   * code `RELEASED` once the work has ended. Reading this property reads the clocks, so synchronous
+   * code can call `grant.signal.throwIfAborted()`.
    */
   readonly signal: AbortSignal;
   /**
@@ -158,6 +159,7 @@ export type ErrorCode =
   | "LOCK_HELD"
   | "TIMEOUT"
   | "LOST"
+  | "RELEASED"
   | "NO_NODE"
   | "NODE_EXISTS"
   | "BAD_GENERATION"

@@ -170,6 +170,10 @@ export class Claim {
     renewer.stop(granted.id);
     clearTimeout(timer);
     signal?.removeEventListener("abort", forward);
+    // Before the release, because the work may have left tasks behind.
+    stop.abort(
+      new CoordError("RELEASED", `"${path}": the work has ended, and the lock is released`),
+    );
 
     if (lease.lost) {
       const thrown = "cause" in outcome && outcome.cause !== lease.lost ? outcome : undefined;

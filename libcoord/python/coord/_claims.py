@@ -65,7 +65,7 @@ class Claim:
         self.sequencers: tuple[Sequencer, ...] = ()
         self.session_id = self.lapses_count = 0  # at the grant
         self.reason = ""  # of the loss
-        self.lost = Mailbox()
+        self.lost, self.ended = Mailbox(), Mailbox()
         self.keeping: Call | None = None  # it has taken the handle
         self.dropped: Mailbox | None = None  # from keep() or a warning's wait on; sealed by drop()
         self.in_block = False
@@ -155,6 +155,7 @@ class Claim:
     def _lose(self, reason: str) -> bool:
         is_news, self.reason = not self.reason, self.reason or reason
         self.lost.seal()
+        self.ended.seal()
         self.ticket.leave()
         if self.in_block and (self.keeping or (self.lock and reason in (_LAPSED, _REVOKED))):
             if self.dropped is None and (reason == _LAPSED or self.count > 1):  # force frees its path
@@ -216,6 +217,7 @@ class Claim:
     def _unlock(self, ms: int, done: Any, context: Any) -> Any:
         function = lib.coord_resign_async if self.election else lib.coord_unlock_async
         handle, self.lock, self.election = self.election or self.lock, ffi.NULL, ffi.NULL
+        self.ended.seal()
         return function(handle, ms, done, context)
 
     def drop(self) -> None:
@@ -260,6 +262,7 @@ class Claim:
                     self.check()
                     raise errors.NotHeld("the lock is not held")
                 lock, self.lock, self.keeping, self.dropped = self.lock, ffi.NULL, call, dropped
+                self.ended.seal()
                 call.started(lib.coord_lock_keep_async(lock, keep_ms, text, FOREVER, lib.post_result,
                                                        call.name))
             await wait(call, self.connection.settings.timeout)

@@ -37,6 +37,25 @@ class BaseLost:
         return claim.tell()
 
 
+class BaseEnded:
+    """Says that a grant has ended in any way. It is set before the release is sent."""
+
+    def __init__(self, claim: Claim) -> None:
+        self._claim = claim
+
+    def is_set(self) -> bool:
+        return self._claim.tell() or not self._claim.safe_ms()
+
+    __bool__ = is_set
+
+    async def _wait(self, timeout: float | None = None) -> bool:
+        """Waits for the end, and returns is_set()."""
+        claim, end = self._claim, end_of(timeout)
+        while (safe_ms := claim.safe_ms()) and time.monotonic() < end:
+            await claim.cell._wait(claim.ended, left_until(min(end, end_of(safe_ms / 1000))))
+        return self.is_set()
+
+
 class BaseLock:
     """Threads or tasks may share one object: each has its own grant, and they exclude each other.
     A Grant is a lock that is pinned to one entry of the ledger."""

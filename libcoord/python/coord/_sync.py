@@ -11,7 +11,7 @@ from ._cell import BaseCell, Factories, events, leaders
 from ._feeds import BaseFeed, Ended
 from ._introspection import calling_frame
 from ._ledger import Entry, Ledger
-from ._locks import BaseLock, BaseLost
+from ._locks import BaseEnded, BaseLock, BaseLost
 from ._registration import BaseRegistration
 from ._statements import exit_method
 from ._transaction import BaseTransaction
@@ -36,6 +36,10 @@ def _suspends(function: object) -> bool:
 def _opened(thing: Opened) -> Opened:
     run(thing._open())
     return thing
+
+
+class GrantEnded(BaseEnded):
+    wait = blocking(BaseEnded._wait)
 
 
 class Lost(BaseLost):
@@ -69,6 +73,10 @@ class Lock(_Exits):
     @property
     def lost(self) -> Lost:
         return Lost(self._checked())
+
+    @property
+    def ended(self) -> GrantEnded:
+        return GrantEnded(self._claim())
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
         """Returns False if the lock was not granted in time. The default is the lock's timeout."""

@@ -23,14 +23,15 @@ from ._feeds import BaseFeed, Ended
 from ._introspection import Frame, calling_frame, mark_as_async
 from ._ledger import Entry, Ledger
 from ._listeners import Listener
-from ._locks import BaseLock, BaseLost
+from ._locks import BaseEnded, BaseLock, BaseLost
 from ._registration import BaseRegistration
 from ._statements import exit_method
 from ._transaction import BaseTransaction
 from ._values import Data, Event, Leader, Sequencer, SessionState
 from ._waiting import bell_of, wait_in_task
 
-__all__ = ["Cell", "Feed", "Grant", "Lock", "Lost", "Registration", "Transaction", "connect"]
+__all__ = ["Cell", "Feed", "Grant", "GrantEnded", "Lock", "Lost", "Registration", "Transaction",
+           "connect"]
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -59,6 +60,10 @@ class _Opens:
 
     def __await__(self: Self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
+
+
+class GrantEnded(BaseEnded):
+    wait = BaseEnded._wait
 
 
 class Lost(BaseLost):
@@ -123,6 +128,10 @@ class Lock(_Exits):
     @property
     def lost(self) -> Lost:
         return Lost(self._checked())
+
+    @property
+    def ended(self) -> GrantEnded:
+        return GrantEnded(self._claim())
 
     @_notes_caller
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> Coroutine[Any, Any, bool]:

@@ -144,6 +144,25 @@ class Rules(Scene):
             self.assertEqual(self.hold(op, value="me", **LONG).order("throw").error(), "THROWN")
             self.reach(0)
 
+    def test_2_a_grant_ends_before_its_release_and_without_an_alarm(self):
+        for op, ending in ("lock", "throw"), ("lock", "return"), ("lead", "return"):
+            call, gate, arrivals = self.hold(op, value="me", **LONG), self.proxy.gate(), []
+
+            def rule(exchange, gate=gate, arrivals=arrivals):
+                if exchange.method == "DELETE":
+                    arrivals.append(exchange)
+                    gate.wait()
+                return Fate()
+            self.proxy.rule = rule
+            self.assertFalse(self.call("inspect", if_held=call.id).result()["has_ended"])
+            call.order(ending)
+            cell.until(lambda arrivals=arrivals: arrivals, 20, "the release is on its way")
+            self.assertEqual(self.call("inspect", if_held=call.id).result(), {"has_ended": True, "is_alarm": False})
+            self.assertEqual(self.parties(), (1, 0))
+            gate.set()
+            self.assertEqual((call.error(), call.events("warned")), ("THROWN" if ending == "throw" else None, []))
+            self.reach(0)
+
     def test_2_and_3_warned_work_keeps_its_lock_and_stays_warned(self):
         call = self.hold(**SHORT)
         gate = self.withhold_answers()

@@ -42,6 +42,27 @@ class Scene(package.Connected):
 
 
 class Rule(Scene):
+    def test_every_end_sets_ended_and_only_a_loss_sets_lost(self):
+        for end in coord.Grant.release, self.force, lambda grant: self.c.unlock(grant.keep(60)):
+            grant = self.lock.grant()
+            self.assertFalse(grant.ended.wait(0.01))
+            woken = self.pool.submit(grant.ended.wait)
+            end(grant)
+            self.assertEqual((woken.result(WAIT_S), grant.lost.is_set()), (True, end == self.force))
+
+    def test_ended_is_set_before_the_release_and_stays_so_under_the_next_grant(self):
+        grant = self.lock.grant()
+        with contextlib.ExitStack() as paused:
+            for server in self.cell.servers:
+                server.pause()
+                paused.callback(server.resume)
+            released = self.pool.submit(grant.release)
+            self.assertTrue(grant.ended.wait(WAIT_S))
+            self.assertFalse(released.done())
+        released.result(WAIT_S)
+        with self.lock as later:
+            self.assertEqual((bool(grant.ended), bool(later.ended)), (True, False))
+
     def test_a_keep_with_bad_arguments_changes_nothing(self):
         with self.lock as grant:
             for arguments in (60, "x" * 300), (60, "\udc80"), (0,), (None,), (31 * 86400,):

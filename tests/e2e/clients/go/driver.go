@@ -36,9 +36,9 @@ type call struct {
 type fields = map[string]any
 
 var (
-	cell   = coord.New("")
-	grants sync.Map
-	output sync.Mutex
+	cell             = coord.New("")
+	grants, contexts sync.Map
+	output           sync.Mutex
 )
 
 func (c *call) report(event string, f fields) {
@@ -104,6 +104,7 @@ func (c *call) step(_ context.Context, g coord.Grant) error {
 func (c *call) obey(ctx context.Context, g coord.Grant) error {
 	time.Sleep(millis(c.BlockMs))
 	grants.Store(c.ID, g)
+	contexts.Store(c.ID, ctx)
 	c.report("granted", stateOf(g))
 	for ended := ctx.Done(); ; {
 		select {
@@ -218,6 +219,11 @@ func (c *call) perform(ctx context.Context) (any, error) {
 		return cell.Put(ctx, c.Path, []byte(c.Content), c.conditions()...)
 	case "delete":
 		return nil, cell.Delete(ctx, c.Path, c.conditions()...)
+	case "inspect":
+		g, _ := grants.Load(c.IfHeld)
+		work, _ := contexts.Load(c.IfHeld)
+		err := g.(coord.Grant).Err()
+		return fields{"has_ended": err != nil && work.(context.Context).Err() != nil, "is_alarm": errors.Is(err, coord.ErrLost)}, nil
 	case "cycles":
 		var times []int64
 		for len(times) < c.Count {

@@ -236,6 +236,12 @@ public final class Driver {
     return times;
   }
 
+  private static Object inspect(Grant grant) throws InterruptedException {
+    boolean hasEnded =
+      grant.lost() && grant.onEnd().isDone() && grant.awaitLoss(Duration.ofDays(1));
+    return Map.of("has_ended", hasEnded, "is_alarm", grant.onLoss().isDone());
+  }
+
   private void repeat() throws IOException, InterruptedException {
     while (true) {
       try {
@@ -263,6 +269,8 @@ public final class Driver {
           : showChildren(cell().children(path));
       case "put":
         return cell().put(path, text("content"), conditions());
+      case "inspect":
+        return inspect(CALLS.get(text("if_held")).held);
       case "cycles":
         return cycle();
       case "delete":

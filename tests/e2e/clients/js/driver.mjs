@@ -3,7 +3,7 @@ import { EventEmitter, on } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { Cell } from "../../../../libcoord/js/index.js";
+import { Cell, LostError } from "../../../../libcoord/js/index.js";
 
 const STEP_TIME = 50;
 const WATCHES = { get: "watch", children: "watchChildren", leader: "watchLeader" };
@@ -59,9 +59,11 @@ class Call {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, this.order.block_ms ?? 0);
     this.grant = grant;
     this.report("granted", stateOf(grant));
-    grant.signal.addEventListener("abort", () =>
-      this.report(grant.signal.reason.code === "LOST" ? "warned" : "cancelled", stateOf(grant)),
-    );
+    grant.signal.addEventListener("abort", () => {
+      const { code } = grant.signal.reason;
+      if (code !== "RELEASED")
+        this.report(code === "LOST" ? "warned" : "cancelled", stateOf(grant));
+    });
     for await (const [op] of on(this.orders, "order")) {
       if (op === "return") return;
       if (op === "throw") throw Object.assign(new Error("thrown"), { code: "THROWN" });
@@ -131,6 +133,10 @@ class Call {
     if (op in SHOW) return SHOW[op](await cell[op](path, { signal }));
     if (op === "put") return cell.put(path, content, conditions);
     if (op === "delete") return cell.delete(path, conditions);
+    if (op === "inspect") {
+      const { aborted, reason } = conditions.ifHeld.signal;
+      return { has_ended: aborted, is_alarm: reason instanceof LostError };
+    }
     if (op === "cycles") return this.cycle();
     if (op === "close") return cell.close();
     return this.hold((grant) => this.obey(grant));

@@ -173,14 +173,14 @@ public final class Cell implements AutoCloseable {
       } catch (InterruptedException e) {
         throw e;
       } catch (Exception e) {
-        if (!grant.lost()) {
+        if (grant.loss() == null) {
           throw e;
         }
         thrown = e;
       } finally {
         grant.release();
       }
-      if (!grant.lost()) {
+      if (grant.loss() == null) {
         return;
       }
       LockLostException loss = new LockLostException(grant.loss());

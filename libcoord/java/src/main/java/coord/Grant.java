@@ -2,9 +2,7 @@ package coord;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * A lock that is held, and renewed in the background until {@link #close}. A grant belongs to no
@@ -47,27 +45,37 @@ public final class Grant implements AutoCloseable {
     return Duration.ofNanos(lease.check());
   }
 
-  /** Returns whether the work must stop. It reads the clocks, and once it is true, it stays so. */
+  /**
+   * Returns whether the work must stop, because the lock is lost or the grant is closed. It reads
+   * the clocks, and once it is true, it stays so.
+   */
   public boolean lost() {
-    return lease.loss() != null;
+    return lease.loss() != null || lease.over.getCount() == 0;
   }
 
   /**
    * Returns a future that completes with the loss, for example to interrupt or cancel the work. It
-   * never completes if the grant is closed before.
+   * never completes if the grant is closed before, so it can serve as an alarm.
    */
   public CompletableFuture<Loss> onLoss() {
     return lease.warning.copy();
   }
 
-  /** Waits at most so long for a loss, and returns {@link #lost}. It paces a leader's loop. */
+  /**
+   * Returns a future that completes at the loss, or else in {@link #close} before the release is
+   * sent. Use it to cancel tasks that may outlive the block.
+   */
+  public CompletableFuture<Void> onEnd() {
+    return lease.ending.copy();
+  }
+
+  /** Waits at most so long until {@link #lost} is true, and returns it. It paces a leader's loop. */
   public boolean awaitLoss(Duration limit) throws InterruptedException {
-    try {
-      lease.warning.get(TimeUnit.NANOSECONDS.convert(limit), TimeUnit.NANOSECONDS);
-      return true;
-    } catch (TimeoutException | ExecutionException e) {
-      return lost();
-    }
+    return (
+      lost() ||
+      lease.over.await(TimeUnit.NANOSECONDS.convert(limit), TimeUnit.NANOSECONDS) ||
+      lost()
+    );
   }
 
   /**
@@ -78,7 +86,7 @@ public final class Grant implements AutoCloseable {
    */
   @Override
   public void close() {
-    if (release() && lost()) {
+    if (release() && loss() != null) {
       throw new LockLostException(lease.loss());
     }
   }
@@ -87,6 +95,7 @@ public final class Grant implements AutoCloseable {
   boolean release() {
     boolean first = lease.end();
     if (first) {
+      lease.ending.complete(null);
       claim.unlock();
     }
     return first;

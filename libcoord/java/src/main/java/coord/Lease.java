@@ -2,6 +2,7 @@ package coord;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 
 /** Knows for how long a grant is safe, and warns once before that ends. */
 final class Lease {
@@ -10,6 +11,8 @@ final class Lease {
   private static final long CLOCK_INTERVAL = Duration.ofMillis(100).toNanos();
 
   final CompletableFuture<Loss> warning = new CompletableFuture<>();
+  final CompletableFuture<Void> ending = new CompletableFuture<>();
+  final CountDownLatch over = new CountDownLatch(1); // opens at the loss or the end
 
   private final String path;
   private final long ttl;
@@ -57,8 +60,10 @@ final class Lease {
     if (loss == null && !ended) {
       Loss first = new Loss(path, reason, text);
       loss = first;
+      over.countDown();
       // The application's callbacks must delay neither renewals nor other warnings.
       Threads.POOL.execute(() -> warning.complete(first));
+      Threads.POOL.execute(() -> ending.complete(null));
     }
   }
 
@@ -82,6 +87,7 @@ final class Lease {
     check();
     boolean first = !ended;
     ended = true;
+    over.countDown();
     return first;
   }
 }
