@@ -1,8 +1,8 @@
 /* distance.h - how far away the other members are. It sets the pace of slots and elections, and
  * safety does not depend on it.
  *
- * Every member times the answers to its Hellos. A leader has better figures: the shortest round
- * trip of its term to each follower contains no sync and no wait for a processor. */
+ * Every member times the answers to its Hellos. A leader has better figures: the shortest recent
+ * round trip to each follower (flow.h) contains no sync and no queue. */
 #ifndef COORD_PAXOS_DISTANCE_H
 #define COORD_PAXOS_DISTANCE_H
 

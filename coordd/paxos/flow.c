@@ -14,10 +14,16 @@ static uint64_t higher(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
 static void reset_window(struct flow *f)
 {
     f->window_bytes = FLOW_BYTES_MIN;
     f->fastest_ns = NEVER_NS;
+    f->doubt = (struct flow_doubt){0};
 }
 
 void flow_init(struct flow *f, uint64_t held, int64_t now_ns)
@@ -27,6 +33,17 @@ void flow_init(struct flow *f, uint64_t held, int64_t now_ns)
 }
 
 /* ---- sending ---- */
+
+static bool drains(const struct flow *f)
+{
+    return f->doubt.lasted_ns >= ms_to_ns(FLOW_DRAIN_MS);
+}
+
+/* Of those in flight. */
+static uint64_t bytes_before_last(const struct flow *f)
+{
+    return f->next == f->anchor + 1 ? 0 : f->flight_bytes - f->lengths[(f->next - 1) % FLOW_RING];
+}
 
 uint64_t flow_window_entries(const struct flow *f)
 {
@@ -45,12 +62,22 @@ uint64_t flow_room_bytes(const struct flow *f)
     return f->window_bytes - f->flight_bytes;
 }
 
+bool flow_take_sample(struct flow *f, int64_t now_ns)
+{
+    if (f->doubt.lasted_ns < ms_to_ns(FLOW_SAMPLE_AFTER_MS) ||
+        now_ns - f->doubt.sampled_ns < ms_to_ns(FLOW_SAMPLE_EVERY_MS))
+        return false;
+    f->doubt.sampled_ns = now_ns;
+    return true;
+}
+
 void flow_on_sent(struct flow *f, const struct message *sent, int64_t now_ns)
 {
     if (f->anchor + 1 == f->next)
         f->progress_ns = now_ns; /* nothing was in flight */
     if (f->gap_round == GAP_ROUND_OPEN)
         f->gap_round = sent->round;
+    f->allowed_bytes = f->window_bytes;
     for (uint32_t i = 0; i < sent->entries_count; i++) {
         uint32_t length = (uint32_t)sent->entries[i].value->length;
 
@@ -61,15 +88,45 @@ void flow_on_sent(struct flow *f, const struct message *sent, int64_t now_ns)
 
 /* ---- answers ---- */
 
+static bool is_slower(const struct flow *f, int64_t trip_ns)
+{
+    return trip_ns - f->fastest_ns > ms_to_ns(FLOW_NOISE_MS) + f->fastest_ns / 16;
+}
+
+/* A standing queue that passed for distance would open the window further each time, until the
+ * heartbeats came too late for the lease (FC3). */
+static void time_trip(struct flow *f, int64_t sent_ns, int64_t now_ns)
+{
+    struct flow_doubt *doubt = &f->doubt;
+    int64_t trip_ns = now_ns - sent_ns;
+
+    if (is_slower(f, trip_ns)) {
+        if (!doubt->exists)
+            *doubt = (struct flow_doubt){.exists = true, .since_ns = now_ns, .fastest_ns = trip_ns};
+        doubt->fastest_ns = ns_min(doubt->fastest_ns, trip_ns);
+        doubt->lasted_ns = ns_max(doubt->lasted_ns, sent_ns - doubt->since_ns);
+        if (drains(f))
+            f->window_bytes = FLOW_BYTES_MIN;
+        if (doubt->lasted_ns < ms_to_ns(FLOW_AGE_MS) ||
+            sent_ns - f->loaded_ns < ms_to_ns(FLOW_EMPTY_MS))
+            return;
+        f->fastest_ns = doubt->fastest_ns;
+    }
+    f->fastest_ns = ns_min(f->fastest_ns, trip_ns);
+    *doubt = (struct flow_doubt){0};
+}
+
 bool flow_on_answer(struct flow *f, int64_t sent_ns, int64_t answered_ns, int64_t now_ns)
 {
+    int64_t before_ns = f->fastest_ns;
+
     if (sent_ns > f->progress_ns && f->arrived_ns <= f->progress_ns)
         f->arrived_ns = now_ns;
     f->stalest_ns = ns_max(f->stalest_ns, now_ns - answered_ns);
-    if (now_ns - sent_ns >= f->fastest_ns)
-        return false;
-    f->fastest_ns = now_ns - sent_ns;
-    return true;
+    if (bytes_before_last(f) >= FLOW_BYTES_MIN)
+        f->loaded_ns = now_ns;
+    time_trip(f, sent_ns, now_ns);
+    return f->fastest_ns != before_ns;
 }
 
 /* Slots to here are in flight no more; what is to be sent next is at least behind them. */
@@ -81,30 +138,31 @@ static void land(struct flow *f, uint64_t slot)
     f->next = higher(f->next, f->anchor + 1);
 }
 
-/* `landed` bytes have left a full window. In each round trip it doubles while messages queue for
- * less than an eighth of the lease, and halves if they queue for more than a third. */
-static void adapt_window(struct flow *f, uint64_t landed, uint32_t lease_ms, uint32_t heartbeat_ms)
+/* Of the `before` bytes that filled a window, some have landed. In each round trip the window of
+ * bytes doubles while messages queue for less than an eighth of the lease, and halves if they queue
+ * for more than a third. If the number of entries was the limit, it can only shrink. */
+static void adapt_window(struct flow *f, uint64_t before, uint32_t lease_ms, uint32_t heartbeat_ms)
 {
     int64_t queued_ns = f->stalest_ns - f->fastest_ns - ms_to_ns(heartbeat_ms);
-    uint64_t window = f->window_bytes, step = landed < window ? landed : window;
+    uint64_t used = lower(before, f->window_bytes), step = lower(before - f->flight_bytes, used);
 
-    if (queued_ns < ms_to_ns(lease_ms) / 8)
-        window = window + step < FLOW_BYTES_MAX ? window + step : FLOW_BYTES_MAX;
+    if (queued_ns < ms_to_ns(lease_ms) / 8 && used == f->window_bytes)
+        f->window_bytes = lower(used + step, FLOW_BYTES_MAX);
     else if (queued_ns > ms_to_ns(lease_ms) / 3)
-        window = higher(window - step / 2, FLOW_BYTES_MIN);
-    f->window_bytes = window;
+        f->window_bytes = higher(used - step / 2, FLOW_BYTES_MIN);
 }
 
 void flow_on_held(struct flow *f, uint64_t held, uint32_t lease_ms, uint32_t heartbeat_ms,
                   int64_t now_ns)
 {
-    uint64_t flight_bytes = higher(f->flight_bytes, f->probing ? f->overdue_bytes : 0);
+    uint64_t before = higher(f->flight_bytes, f->probing ? f->overdue_bytes : 0);
+    bool was_full = before >= f->window_bytes || (!f->probing && !flow_has_room(f));
 
     f->progress_ns = now_ns;
     f->probing = false;
     land(f, held);
-    if (flight_bytes >= f->window_bytes && f->fastest_ns != NEVER_NS)
-        adapt_window(f, flight_bytes - f->flight_bytes, lease_ms, heartbeat_ms);
+    if (was_full && f->fastest_ns != NEVER_NS && !drains(f))
+        adapt_window(f, before, lease_ms, heartbeat_ms);
     f->stalest_ns = 0;
 }
 
@@ -158,4 +216,21 @@ bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns)
     f->probing = true;
     start_over(f, held, now_ns);
     return true;
+}
+
+const char *flow_check(const struct flow *f)
+{
+    uint64_t bytes = 0;
+
+    if (f->next <= f->anchor || f->next - 1 - f->anchor > FLOW_RING)
+        return "has more entries in flight than it can count (FC2)";
+    for (uint64_t slot = f->anchor + 1; slot < f->next; slot++)
+        bytes += f->lengths[slot % FLOW_RING];
+    if (bytes != f->flight_bytes)
+        return "has miscounted the bytes in flight (FC2)";
+    if (f->window_bytes < FLOW_BYTES_MIN || f->window_bytes > FLOW_BYTES_MAX)
+        return "has a window of bytes outside its bounds (FC1)";
+    if (bytes > 0 && bytes_before_last(f) >= f->allowed_bytes)
+        return "has more bytes in flight than its window allowed (FC1)";
+    return NULL;
 }

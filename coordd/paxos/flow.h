@@ -2,7 +2,13 @@
  *
  * A link keeps the order, so a heartbeat waits behind the entries. The window of bytes therefore
  * starts small and follows what the link delivers. leader.c decides what is sent and what is
- * chosen. Safety does not depend on this file. Design: docs/internals/protocol.md. */
+ * chosen. Safety does not depend on this file. Design: docs/internals/protocol.md.
+ *
+ * Invariants:
+ *   FC1  an entry leaves only while the bytes in flight are below the window, and the window is
+ *        between FLOW_BYTES_MIN and FLOW_BYTES_MAX.
+ *   FC2  at most FLOW_RING entries are in flight, and flight_bytes is the sum of their lengths.
+ *   FC3  fastest_ns rises only to a round trip that has met no queue of this flow's own making. */
 #ifndef COORD_PAXOS_FLOW_H
 #define COORD_PAXOS_FLOW_H
 
@@ -18,14 +24,36 @@ enum {
     FLOW_RESEND_MS = 150, /* without progress at a follower that has got it all: send again */
 };
 
+/* A route can grow. Answers that are all slower than fastest_ns may also have waited for a sync, or
+ * behind entries. The times count from the first such answer, and rule these causes out in turn. */
+enum {
+    FLOW_NOISE_MS = 5,           /* so much more, and a sixteenth, is not slower */
+    FLOW_SAMPLE_AFTER_MS = 1000, /* from then on it gets heartbeats, which wait for no sync, */
+    FLOW_SAMPLE_EVERY_MS = 200,  /* so often */
+    FLOW_AGE_MS = 2000,          /* fastest_ns rises, if the link has had no queue */
+    FLOW_EMPTY_MS = 500,         /* ... for so long */
+    FLOW_DRAIN_MS = 10 * 1000,   /* the window starts anew, once the queue is empty */
+};
+
+struct flow_doubt {
+    bool exists;
+    int64_t since_ns;   /* when the first slower answer came */
+    int64_t lasted_ns;  /* from then until the latest answered round left */
+    int64_t fastest_ns; /* of these answers */
+    int64_t sampled_ns; /* when the last heartbeat left for it */
+};
+
 struct flow {
     uint64_t next;               /* slot to send next */
     uint64_t anchor;             /* what was sent behind this is in flight */
     uint64_t flight_bytes;       /* so much of it */
     uint32_t lengths[FLOW_RING]; /* of each slot in flight, by slot modulo that */
     uint64_t window_bytes;       /* in flight, at which no more is sent */
+    uint64_t allowed_bytes;      /* the window in force when the last entry left */
     uint64_t overdue_bytes;      /* in flight when probing began */
-    int64_t fastest_ns;          /* the shortest round trip on this link; NEVER_NS: none yet */
+    int64_t fastest_ns;          /* the shortest recent round trip; NEVER_NS: none yet */
+    struct flow_doubt doubt;     /* about that */
+    int64_t loaded_ns;           /* when it last had more in flight than the least window allows */
     int64_t stalest_ns;          /* the highest age of its last answer since held last rose */
     uint64_t gap_held;           /* what it said when it last reported a gap, */
     uint64_t gap_round;          /* and the round in which it was sent what closes that */
@@ -42,6 +70,8 @@ uint64_t flow_window_entries(const struct flow *f);
 bool flow_has_room(const struct flow *f);
 uint64_t flow_room_bytes(const struct flow *f); /* flow_has_room holds */
 
+/* True if a heartbeat is to go ahead of the entries now, to time the link. It counts as sent. */
+bool flow_take_sample(struct flow *f, int64_t now_ns);
 /* The entries of `sent`, which begin at `next`, have left. */
 void flow_on_sent(struct flow *f, const struct message *sent, int64_t now_ns);
 /* The follower has answered a round that left at `sent_ns`. The latest one that it had answered
@@ -56,5 +86,7 @@ bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round);
 void flow_on_link(struct flow *f, uint64_t held, int64_t now_ns);
 /* True if what is in flight is overdue, and is to be sent again. */
 bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns);
+/* NULL, or a constant that names the broken invariant. */
+const char *flow_check(const struct flow *f);
 
 #endif

@@ -385,6 +385,17 @@ static void send_heartbeats(struct paxos *p, uint32_t told, struct paxos_effects
     }
 }
 
+/* Under steady load every round has entries, and every answer has waited for a sync. */
+static void send_samples(struct paxos *p, struct paxos_effects *out)
+{
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        struct flow *flow = &p->leader.peers[i].flow;
+
+        if (flow_take_sample(flow, p->now_ns))
+            start_accept(p, 1u << i, flow->next - 1, out);
+    }
+}
+
 /* Before the first message of a reign: over a narrow link what is proposed again may take longer
  * than those who promised leave the field to this one. */
 static bool outlasts_the_pause(const struct paxos *p)
@@ -407,6 +418,7 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
     l->dirty = false;
     if (l->round == 0 && outlasts_the_pause(p))
         send_heartbeats(p, 0, out); /* so that they hear of it first */
+    send_samples(p, out);
     for (uint32_t i = 0; i < p->membership.places; i++) {
         uint32_t mask;
 
@@ -497,25 +509,35 @@ void leader_on_persisted(struct paxos *p, struct paxos_effects *out)
     count(p, out);
 }
 
+/* The window may have shrunk since the read began. */
+static void send_read(struct paxos *p, uint32_t index, const struct paxos_event *e,
+                      struct paxos_effects *out)
+{
+    struct flow *flow = &p->leader.peers[index].flow;
+    struct message *m = start_accept(p, 1u << index, flow->next - 1, out);
+    uint64_t bytes = 0;
+
+    for (uint32_t k = 0; k < e->entries_count && k < flow_window_entries(flow) &&
+                         bytes < flow_room_bytes(flow) && message_add(m, &e->entries[k]);
+         k++)
+        bytes += e->entries[k].value->length;
+    flow_on_sent(flow, m, p->now_ns);
+}
+
 bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out)
 {
     if (p->role != PAXOS_LEADER)
         return false;
     for (uint32_t i = 0; i < p->membership.places; i++) {
         struct leader_peer *peer = &p->leader.peers[i];
-        struct message *m;
 
         if (peer->flow.read_token == 0 || peer->flow.read_token != e->token)
             continue;
         peer->flow.read_token = 0;
         p->leader.dirty = true;
-        if (e->entries_count == 0 || e->entries[0].slot != peer->flow.next)
-            return true;
-        m = start_accept(p, 1u << i, peer->flow.next - 1, out);
-        for (uint32_t k = 0; k < e->entries_count && (k == 0 || !peer->flow.probing); k++)
-            if (!message_add(m, &e->entries[k]))
-                break;
-        advance_peers(p, 1u << i, m);
+        if (e->entries_count > 0 && e->entries[0].slot == peer->flow.next &&
+            flow_has_room(&peer->flow))
+            send_read(p, i, e, out);
         return true;
     }
     return false;

@@ -229,5 +229,11 @@ const char *paxos_check(const struct paxos *p)
         return "leads a ballot that it does not promise (L2)";
     if (p->role == PAXOS_LEADER && p->leader.next_slot != a->held + 1)
         return "a leader proposed more than it accepted";
+    for (uint32_t i = 0; p->role == PAXOS_LEADER && i < p->membership.places; i++) {
+        const char *broken = flow_check(&p->leader.peers[i].flow);
+
+        if (broken != NULL)
+            return broken;
+    }
     return check_configuration(p);
 }

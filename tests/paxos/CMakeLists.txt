@@ -3,6 +3,7 @@ target_link_libraries(coord_paxos_cluster PRIVATE coord_flags PUBLIC coord_paxos
 
 coord_test(test_quorum LIBS coord_paxos)
 coord_test(test_acceptor LIBS coord_paxos)
+coord_test(test_flow LIBS coord_paxos)
 coord_test(test_paxos LIBS coord_paxos_cluster)
 coord_test(test_cases_values LIBS coord_paxos_cluster)
 coord_test(test_cases_leaders LIBS coord_paxos_cluster)

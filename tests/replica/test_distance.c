@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/paxos/flow.h"
 #include "coordd/paxos/walls.h"
 #include "coordd/service/batch.h"
 #include "libcoord/base/check.h"
@@ -242,6 +243,39 @@ static void test_distance__each_member_reports_its_round_trip_to_a_majority(void
     cell_free(c);
 }
 
+/* One writer leaves no pause for a heartbeat, so every answer waits for a sync. */
+static void write_steadily(struct cell *c, int sync_ms, int total_ms)
+{
+    for (int ms = 0; ms < total_ms; ms += sync_ms + 2) {
+        uint64_t stream = cell_put(c, 0, "/a", "x");
+
+        for (int i = 0; i < CELL_MEMBERS; i++)
+            c->members[i].disk_stuck = true;
+        cell_run(c, sync_ms);
+        for (int i = 0; i < CELL_MEMBERS; i++)
+            c->members[i].disk_stuck = false;
+        cell_run(c, 2);
+        CU_ASSERT_EQUAL(cell_put_answer(c, stream), COORD__V1__STATUS__OK);
+    }
+}
+
+static void test_distance__the_leader_notices_a_longer_route_and_takes_no_sync_for_one(void)
+{
+    struct cell *c = started(cell_new(), "aaaaa", 0);
+
+    for (int ms = 0; ms < 2 * FLOW_AGE_MS; ms += 250) {
+        write_steadily(c, 25, 250);
+        CU_ASSERT_EQUAL(reported_trip_ms(c, 0), 2);
+    }
+    separate(c, "baaaa");
+    cell_run(c, 2 * FLOW_AGE_MS + 1000); /* the first rise is to the time of a sync */
+    CU_ASSERT_EQUAL(reported_trip_ms(c, 0), TRIP_MS);
+    separate(c, "aaaaa");
+    cell_run(c, 200);
+    CU_ASSERT_EQUAL(reported_trip_ms(c, 0), 2);
+    cell_free(c);
+}
+
 static uint32_t lost_chunk; /* 0: none */
 
 static bool loses_a_chunk(struct cell *c, const struct cell_letter *l)
@@ -311,6 +345,7 @@ int main(int argc, char **argv)
         TEST(test_distance__a_hand_over_prefers_the_nearest_member),
         TEST(test_distance__a_priority_counts_more_than_nearness),
         TEST(test_distance__each_member_reports_its_round_trip_to_a_majority),
+        TEST(test_distance__the_leader_notices_a_longer_route_and_takes_no_sync_for_one),
         TEST(test_distance__a_snapshot_has_several_chunks_in_flight),
         TEST(test_distance__a_lost_chunk_is_sent_again_with_those_behind_it),
     };
