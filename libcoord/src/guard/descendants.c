@@ -71,7 +71,10 @@ static bool belongs(const struct process *p, const struct process *parent, const
     if (job->is_closed)
         return !pid_set_has(&job->daemons, p->session) && (parent == NULL || parent->is_in_job);
     /* A guardian adopts the daemons of its job. */
-    return parent != NULL && parent->is_in_job && !parent->is_guardian;
+    if (parent == NULL || !parent->is_in_job || parent->is_guardian)
+        return false;
+    /* For `cd DIR && setsid SERVER &`, bash keeps a subshell that waits for the server. */
+    return !job->has_exited || parent->session != job->session || p->is_guardian || p->is_nested;
 }
 
 /* True if it added any. An orphan may be listed before the process that attaches its session. */

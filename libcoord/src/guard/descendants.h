@@ -2,7 +2,8 @@
  *
  * The job is the command's session (setsid(2)), each session that has a child of one of the job's
  * processes, and the pinned sessions: those that a signal may have orphaned. The other descendants
- * are daemons. In a closed job, no further session becomes one.
+ * are daemons. In a closed job, no further session becomes one. Once the command has exited by
+ * itself, a parent in the command's session no longer keeps another session in the job.
  *
  * The guardian of a nested `coordctl lock` is only continued and waited for: it ends its own job
  * once its coordctl is dead. So does the init of a contained command, which has the guardian's
@@ -21,6 +22,7 @@ struct job {
     struct pid_set hung_up;  /* the same, but the owner may release them */
     struct pid_set daemons;  /* their sessions; the owner of the job maintains them */
     bool is_closed;
+    bool has_exited; /* the command, by itself */
 };
 void job_release(struct job *job);
 /* Adds the sessions of the last search to `pins`, before a signal that may end their parents. */

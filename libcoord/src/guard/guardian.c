@@ -46,12 +46,14 @@ struct guardian {
     bool ended;      /* the child; its group may live */
     bool dead;       /* all of the group: its number may be another's */
     int code;        /* once it ended */
+    int end_signal;  /* once it ended: see signal_of_status */
     int64_t ask_ns;  /* once it ended: when the rest gets SIGTERM; NEVER_NS afterwards */
     int64_t rest_ns; /* once it ended: when the rest is killed */
     int poll_ms;     /* so long until we look again whether all are dead */
     bool has_terminal;
     struct interrupt_watch ctrl_c;
     bool was_told;        /* the job got TERM, INT, HUP or QUIT through us or the terminal */
+    bool was_ended;       /* the job got TERM, INT or KILL through us */
     pid_t survivor;       /* as reported; 0: none */
     struct pid_set named; /* the sessions that were reported as killed */
     size_t named_count;
@@ -171,8 +173,8 @@ static void search(struct guardian *g, struct descendants *d)
     g->was_told |= is_interrupted;
     /* A request that went through us has pinned its orphans. What a trap started later may leave.
      */
-    g->launchers.command_was_killed = g->ended && code_is_signal(g->code) &&
-                                      !(g->was_told && is_request_to_end(g->code - CODE_SIGNAL));
+    g->launchers.command_signal =
+        g->was_told && is_request_to_end(g->end_signal) ? 0 : g->end_signal;
     launchers_pin_orphans(&g->launchers, &d->processes, job);
     job->is_closed |= is_interrupted; /* the key may have ended parents already */
     descendants_sort(d, job, g->ended || g->lost || g->killing);
@@ -232,6 +234,7 @@ static void forward(struct guardian *g, int number)
     g->has_searched = true;
     if (ends || is_request_to_end(number)) {
         g->was_told = true;
+        g->was_ended |= ends;
         job_pin(&g->job, ends ? &g->job.pinned : &g->job.hung_up);
     }
     if (number == SIGKILL)
@@ -279,6 +282,20 @@ static void read_signal(struct guardian *g)
 
 /* ---- the loop ---- */
 
+static void judge_end(struct guardian *g, int status)
+{
+    g->code = child_code(status);
+    g->ended = true;
+    /* If the command has given the foreground to another group, only its code tells of Ctrl-C. */
+    bool is_interrupted = g->has_terminal && g->code == CODE_SIGNAL + SIGINT;
+    g->end_signal = is_interrupted ? SIGINT : signal_of_status(status);
+    if (g->code == 0)
+        pid_set_release(&g->job.hung_up);
+    g->job.has_exited = g->end_signal == 0 && !g->was_ended;
+    if (g->job.has_exited)
+        launchers_forget_running(&g->launchers); /* we are about to end them */
+}
+
 static void see_end(struct guardian *g, int64_t now)
 {
     if (child_is_zombie(g)) {
@@ -287,13 +304,10 @@ static void see_end(struct guardian *g, int64_t now)
         if (g->killing)
             kill(-g->child, SIGKILL);
         waitpid(g->child, &status, 0);
-        g->code = child_code(status);
-        g->ended = true;
-        if (g->code == 0)
-            pid_set_release(&g->job.hung_up);
+        judge_end(g, status);
         tie_new_groups(g);
         interrupt_watch_stop(&g->ctrl_c);
-        bool may_leave = !g->lost && (WIFEXITED(status) || !g->launchers.command_was_killed);
+        bool may_leave = !g->lost && (WIFEXITED(status) || g->launchers.command_signal == 0);
         g->ask_ns = may_leave ? now + ms_to_ns(LEAVE_MS) : now;
         g->rest_ns = NEVER_NS;
     }

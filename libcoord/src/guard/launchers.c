@@ -2,10 +2,13 @@
 #define _GNU_SOURCE
 #include "libcoord/src/guard/launchers.h"
 
+#include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -25,9 +28,21 @@ struct exit_info {
 #define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
 enum { EXIT_INFO_STATUS = 1 << 3 };
 
-bool code_is_signal(int code)
+/* Scripts exit with 128 + N for many other reasons: 141 under pipefail, 129 from git. */
+static bool is_crash(int number)
 {
-    return code > CODE_SIGNAL && code <= CODE_SIGNAL + SIGRTMAX;
+    static const int crashes[] = {SIGILL,  SIGTRAP, SIGABRT, SIGBUS,  SIGFPE,
+                                  SIGKILL, SIGSEGV, SIGXCPU, SIGXFSZ, SIGSYS};
+    for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
+        if (number == crashes[i])
+            return true;
+    return false;
+}
+
+int signal_of_status(int status)
+{
+    int number = child_code(status) - CODE_SIGNAL;
+    return WIFSIGNALED(status) || is_crash(number) ? number : 0;
 }
 
 static bool exists(pid_t pid)
@@ -41,13 +56,16 @@ static bool has_ended(const struct launcher *l)
     return l->pidfd >= 0 ? poll(&end, 1, 0) == 1 : !exists(l->pid);
 }
 
+/* A launcher that dies of SIGPIPE has only lost its reader, as in `pg_ctl start | head -1`. */
 static bool was_killed(const struct launchers *all, const struct launcher *l)
 {
+    if (l->pid == all->command)
+        return all->command_signal != 0;
     struct exit_info info = {.mask = EXIT_INFO_STATUS};
-    if (l->pid == all->command || l->pidfd < 0 || ioctl(l->pidfd, EXIT_INFO_GET, &info) != 0 ||
-        (info.mask & EXIT_INFO_STATUS) == 0)
-        return all->command_was_killed;
-    return code_is_signal(child_code(info.status));
+    bool is_known = l->pidfd >= 0 && ioctl(l->pidfd, EXIT_INFO_GET, &info) == 0 &&
+                    (info.mask & EXIT_INFO_STATUS) != 0;
+    int number = is_known ? signal_of_status(info.status) : all->command_signal;
+    return number != 0 && number != SIGPIPE;
 }
 
 static void forget(struct launchers *all, struct launcher *l)
@@ -108,6 +126,13 @@ void launchers_pin_orphans(struct launchers *all, const struct process_list *lis
     }
 }
 
+void launchers_forget_running(struct launchers *all)
+{
+    for (size_t i = all->count; i-- > 0;)
+        if (!has_ended(&all->list[i]))
+            forget(all, &all->list[i]);
+}
+
 static struct launcher *find(struct launchers *all, pid_t pid)
 {
     for (size_t i = 0; i < all->count; i++)
@@ -121,6 +146,10 @@ static struct launcher *add(struct launchers *all, pid_t pid)
     if (all->count == LAUNCHERS_MAX)
         return NULL;
     int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    /* It has ended since the search listed it. An earlier entry still knows how. */
+    for (size_t i = 0; pidfd < 0 && errno == ESRCH && i < all->count; i++)
+        if (all->list[i].pid == pid)
+            return &all->list[i];
     if (pidfd >= 0 && !descriptors_spare_above(pidfd)) {
         close(pidfd);
         pidfd = -1;

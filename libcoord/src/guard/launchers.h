@@ -1,7 +1,7 @@
 /* launchers.h - tells the orphans of a signal from daemons (decision 67).
  *
  * A launcher is a process of the job that has a child outside the command's session. If it ends by
- * a signal, or reports one with the exit code 128 + N, its children stay in the job.
+ * a signal, or reports a crash with the exit code 128 + N, its children stay in the job.
  *
  * Linux tells only a parent how a process has ended; from 6.15 on it also tells the holder of a
  * pidfd. Where it does not, the command's status counts for the launchers of the last second. */
@@ -22,13 +22,16 @@ struct launchers {
     } list[LAUNCHERS_MAX];
     size_t count;
     pid_t command;
-    bool command_was_killed; /* the owner sets it when the command has ended */
+    int command_signal; /* that has killed the command; 0: none. The owner sets it. */
 };
 
-/* Whether an exit code, as a shell reports it, stands for a signal. */
-bool code_is_signal(int code);
+/* The signal that ended a process, or the crash that its exit code reports; 0 if it ended by
+ * itself. `status` is that of wait(2). */
+int signal_of_status(int status);
 /* Before descendants_sort: pins the sessions of the processes that a signal has orphaned. */
 void launchers_pin_orphans(struct launchers *all, const struct process_list *list, struct job *job);
+/* After this, a signal to a launcher that runs now pins nothing. */
+void launchers_forget_running(struct launchers *all);
 /* After descendants_sort: notes the launchers of the job, and forgets those that have left it. */
 void launchers_note(struct launchers *all, const struct process_list *list, const struct job *job);
 

@@ -2,6 +2,8 @@
 
 import contextlib
 import os
+import platform
+import re
 import signal
 import subprocess
 from unittest import mock
@@ -16,6 +18,7 @@ STAYS_S = 0.5
 WORK = """sh -c 'trap "" TERM HUP; exec 9>"$0"; flock 9; echo pid $$; exec sleep 100' "$0" """
 UNDER_TIMEOUT = f"timeout 100 {WORK}; :"
 SHORT = ("--ttl", "2s")
+KERNEL_TELLS = tuple(map(int, re.findall(r"\d+", platform.release())[:2])) >= (6, 15)  # how a launcher has ended
 
 
 def witnesses(pid):

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Who leaves a job: a daemon whose launcher has ended by itself, but no orphan of a signal, and nothing after a loss."""
+"""Who leaves a job: a daemon once its launcher or the command has ended by itself, but no orphan of a signal, and nothing after a
+loss. test_job_idioms.py has the table of shell idioms."""
 
 import os
-import platform
 import re
 import signal
 import sys
@@ -11,9 +11,8 @@ import unittest
 from support import cell
 from support.processes import children, pause
 from guarded import Terminal
-from lock_holders import LONG, WORK, WithCommand, failing
+from lock_holders import KERNEL_TELLS, LONG, WORK, WithCommand, failing
 
-KERNEL_TELLS = tuple(map(int, re.findall(r"\d+", platform.release())[:2])) >= (6, 15)
 # Like pg_ctl, this launcher waits until its daemon has started: here, for a line.
 LAUNCHER = f"(setsid {WORK} & read)"
 # Forks a worker with a session of its own for each line, as PostgreSQL does for each client.
@@ -103,11 +102,19 @@ class Rule(WithJob):
                 self.assert_next_is_alone()
                 self.assert_named(worker, unseen)
 
-    def test_a_launcher_that_outlives_the_command_has_not_ended_by_itself(self):
-        work = self.begin_seen(f"(setsid {WORK} & wait) & read", LONG)
+    def test_a_daemon_leaves_although_its_launcher_outlives_the_command(self):
+        daemon = self.begin_seen(f"(setsid {WORK} & wait) & read", LONG)
+        self.tell(self.holder, "")
+        self.assert_named()
+        self.assert_spared(daemon)
+
+    def test_a_launcher_that_a_crash_has_orphaned_takes_no_worker_out_of_the_job(self):
+        self.begin(f"""(setsid bash -c 'echo pid $$; setsid "$@" & wait' bash {WORK} & read; exit 137); exit $?""")
+        worker = self.adopt(self.holder.line(1))
+        self.await_ties(3)
         self.tell(self.holder, "")
         self.assert_next_is_alone()
-        self.assert_named(work)
+        self.assert_named(self.work, worker)
 
     def test_a_launcher_that_handles_term_has_not_ended_by_itself(self):
         self.begin(f"trap 'exit 0' TERM; setsid {WORK} & wait")

@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
+import shlex
 import signal
 import time
 import unittest
@@ -29,6 +30,12 @@ def commit_all(connection, statements):
             times.append(time.time())
             time.sleep(0.005)
     return times
+
+
+def kill_postmaster(primary):
+    """It runs under one wrapper."""
+    guardian, = children(primary.process.pid)
+    os.kill(children(children(guardian)[0])[0], signal.SIGKILL)
 
 
 class Primary(unittest.TestCase):
@@ -83,11 +90,15 @@ class Primary(unittest.TestCase):
         self.cell = self.enterContext(narrow.NarrowCell(1))
         command, self.dsn = postgres.prepare(self)
         self.command = ["sh", "-c", '"$@"; exit $?', "sh", *command]  # like runuser and su
-
-        def kill_postmaster(primary):
-            guardian, = children(primary.process.pid)
-            os.kill(children(children(guardian)[0])[0], signal.SIGKILL)
         self.fail_over("wrapped", kill_postmaster)
+
+    @unittest.skipUnless(os.geteuid() == 0, "su needs root")
+    def test_nor_under_su(self):
+        self.cell = self.enterContext(narrow.NarrowCell(1))
+        command, self.dsn = postgres.prepare(self)
+        self.command = ["su", "-c", "exec " + shlex.join(command)]
+        self.fail_over("crash", kill_postmaster)
+        self.fail_over("resign", lambda _: self.cell.ok("resign", "/primary"))
 
 
 if __name__ == "__main__":
