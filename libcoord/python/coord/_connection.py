@@ -56,11 +56,6 @@ class Resident(Protocol):
         """The session's state has changed, or a lock was revoked."""
 
 
-class Registered(Protocol):
-    def want(self, value: None) -> Mailbox:
-        """Deletes its node. The result is sealed when that is done."""
-
-
 connections: set["Connection"] = set()
 _exiting = False
 _close_client = ffi.addressof(lib, "coord_client_close")
@@ -123,7 +118,6 @@ class Connection:
         self.closing = Call()  # of the keeper
         self.grants: set[Resident] = set()
         self.handles: weakref.WeakSet[Resident] = weakref.WeakSet()  # of watches and observers
-        self.registrations: weakref.WeakSet[Registered] = weakref.WeakSet()
         self.admission = Admission()
         self.spare_watches = SpareWatches()
         self._announcer = Announcer(listeners)
@@ -353,33 +347,13 @@ def _close_all() -> None:
     run(_background.rested(wait_in_thread))
 
 
-def _end_registrations() -> None:
-    """A worker of multiprocessing may wait for them to go."""
-    with mutex:
-        remaining = [each for connection in tuple(connections) for each in connection.registrations]
-    end = end_of(CLOSE_MS / 1000)
-    for deleted in [each.want(None) for each in remaining]:
-        run(wait_in_thread(deleted, left_until(end)))
-
-
-def _before_exit() -> None:
-    if _introspection.has_workers():
-        _introspection.when_workers_are_awaited(_end_registrations, afterwards=False)
-
-
 def _at_exit() -> None:
-    """The workers of multiprocessing may work under this process's locks. If it has yet to wait for
-    them, the cells that hold locks close after that."""
-    if not _introspection.has_workers():
-        return _close_all()
-    global _exiting
-    _exiting = True
-    _end_registrations()
-    for connection in tuple(connections):
-        if not connection.grants:
-            run(connection.close(wait_in_thread))
-    _introspection.when_workers_are_awaited(_close_all, afterwards=True)
+    """The workers of multiprocessing may work under this process's locks and registrations. If it has
+    yet to wait for them, the cells close after that."""
+    if _introspection.has_workers():
+        _introspection.after_workers(_close_all)
+    else:
+        _close_all()
 
 
-_introspection.before_exit_functions(_before_exit)
 atexit.register(_at_exit)

@@ -178,18 +178,8 @@ def has_workers() -> bool:
         _private(child, "_parent_pid", os.getpid()) == os.getpid() for child in module.active_children())
 
 
-def when_workers_are_awaited(function: Callable[[], None], *, afterwards: bool) -> None:
-    """Runs the function as the first or the last step of multiprocessing's exit. Fallback: it does
-    not run, so locks stay until their lease ends."""
+def after_workers(function: Callable[[], None]) -> None:
+    """Runs the function as the last step of multiprocessing's exit. Fallback: it does not run, so
+    locks and ephemeral nodes stay until their lease ends."""
     if finalize := _private(sys.modules.get("multiprocessing.util"), "Finalize"):
-        finalize(None, function, exitpriority=-sys.maxsize if afterwards else sys.maxsize)
-
-
-def before_exit_functions(function: Callable[[], None]) -> None:
-    """multiprocessing may register its exit function after ours, and so run first. Fallback: the
-    function does not run."""
-    if (register := _private(threading, "_register_atexit")) and threading.main_thread().is_alive():
-        try:
-            register(function)
-        except RuntimeError:  # the exit has begun
-            pass
+        finalize(None, function, exitpriority=-sys.maxsize)

@@ -39,7 +39,6 @@ class Keeping:
         closed = self.connection.closed
         with mutex:
             self.wanted, self.error = value, None
-            self.connection.registrations.add(self)
             if self.settled.is_sealed:
                 self.settled = Mailbox()
             settled = self.settled

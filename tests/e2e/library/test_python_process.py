@@ -217,25 +217,43 @@ class Ends(package.WithCell):
                         while not c.exists("/refused"):
                             time.sleep(0.01)"""))
 
-    def test_at_exit_a_worker_can_wait_for_its_parents_nodes_to_go(self):
-        def exits(modules, before):
-            text = textwrap.dedent(f"""
-                def work():
-                    with coord.connect() as c:
-                        while c.exists("/parent"):
-                            time.sleep(0.01)
-                        print(c.lock("/parents").locked())
-                c = coord.connect(ttl=60)
-                {before}
-                multiprocessing.get_context("fork").Process(target=work).start()""")
-            done = cell.run([sys.executable, "-Wignore", "-c", f"import time, {modules}{text}"],
-                            env=package.environment(self.cell))
-            self.await_no_claim("/parents")
-            return done.stdout + done.stderr
+    def said_at_exit(self, text):
+        """The order of the imports decides whose exit function runs first."""
         for modules in "multiprocessing.util, coord", "coord, multiprocessing":
-            self.assertEqual(exits(modules, "c.register('/parent')"), "False\n")
-            self.assertEqual(exits(modules, "c.register('/parent'), c.lock('/parents').acquire()"), "True\n")
-        self.assertEqual(exits("multiprocessing.util, coord", "c.create('/parent', ephemeral=True)"), "False\n")
+            done = cell.run([sys.executable, "-Wignore", "-c", f"import atexit, time, {modules}{textwrap.dedent(text)}"],
+                            env=package.environment(self.cell))
+            self.assertEqual(self.cell.ctl("stat", "/parent").returncode, 1, "the node ends with the program")
+            yield done.stdout + done.stderr
+
+    def test_at_exit_nodes_outlast_the_workers_of_multiprocessing(self):
+        for create in "c.register('/parent')", "c.create('/parent', ephemeral=True)":
+            self.assertEqual(set(self.said_at_exit(f"""
+                def work():
+                    awaited.wait()
+                    with coord.connect() as c:
+                        print(c.exists("/parent"))
+                c = coord.connect(ttl=60)
+                {create}
+                awaited = multiprocessing.get_context("fork").Event()
+                multiprocessing.get_context("fork").Process(target=work).start()
+                multiprocessing.util.Finalize(None, awaited.set, exitpriority=0)""")), {"True\n"}, create)
+
+    def test_an_exit_function_can_use_a_registration_while_a_pool_exists(self):
+        self.assertEqual(set(self.said_at_exit("""
+            me = coord.connect(ttl=60).register("/parent", "ready")
+            atexit.register(lambda: (me.update("draining"), print(me.registered)))
+            pool = multiprocessing.get_context("fork").Pool(1)
+            pool.map(abs, [1])""")), {"True\n"})
+
+    def test_a_worker_can_wait_for_a_registration_that_a_block_ends(self):
+        self.assertEqual(set(self.said_at_exit("""
+            def work():
+                with coord.connect() as c:
+                    while c.exists("/parent"):
+                        time.sleep(0.01)
+                print("gone")
+            with coord.connect(ttl=60).register("/parent"):
+                multiprocessing.get_context("fork").Process(target=work).start()""")), {"gone\n"})
 
     def test_a_finalizer_may_connect_at_exit(self):
         for before in "pass", "coord.connect().lock('/late').acquire()":
