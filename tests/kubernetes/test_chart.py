@@ -114,7 +114,7 @@ class Plays(unittest.TestCase):
         self.sh(f"helm template no {CHART} --set tls.enabled=true,tls.secret=1,backup.claim=b,storage.className=c,nodeSelector.a=b,"
                 f"priorityClassName=p,podAnnotations.a=b,tolerations[0].operator=Exists,podLabels.a=b,commonLabels.c=d,"
                 f"service.type=NodePort,service.nodePort=30074,networkPolicy.enabled=true --set-json 'affinity={{\"nodeAffinity\":{{}}}}' | {apply} -")
-        self.assertEqual(self.sh(f"{apply} {plain} -o json").count('"publishNotReadyAddresses": true'), 2)
+        self.assertEqual(self.sh(f"{apply} {plain} -o json").count('"publishNotReadyAddresses": true'), 1)
         self.assertNotIn("65532", self.sh(f"helm template {CHART} --set podSecurityContext.runAsNonRoot=true"))
         for option in "--set", "--set-json", "--set-string":
             self.assertIn('"coord:20261228"', self.sh(f"helm template {CHART} {option} image.tag=20261228"))

@@ -48,7 +48,6 @@ metadata:
     app.kubernetes.io/name: coord
 spec:
   type: "ClusterIP"
-  publishNotReadyAddresses: true  # without a majority no pod is ready, but status and stale reads work
   selector:
     app.kubernetes.io/name: coord
     app.kubernetes.io/instance: "coord"
@@ -84,7 +83,7 @@ metadata:
     app.kubernetes.io/instance: coord
     app.kubernetes.io/name: coord
   annotations:
-    checksum/pod: "96dffda3d28d280fa375a67b5eb29d3bf857cd52f9948d0abd31aa4e1a61ee75"
+    checksum/pod: "e2f47d9968922de9032c4ccad2a8b457d4377a15c872a022a0cd45bfc2fd5190"
 spec:
   replicas: 5
   serviceName: coord-members

@@ -13,7 +13,6 @@ spec:
   {{ $key }}: {{ toJson . }}
   {{- end }}
   {{- end }}
-  publishNotReadyAddresses: true  # without a majority no pod is ready, but status and stale reads work
   selector:
     {{- include "coord.selector" . | nindent 4 }}
   ports:
