@@ -3,6 +3,7 @@
 and a cell is upgraded member by member, while clients of both work on it."""
 
 import contextlib
+import functools
 import json
 import os
 import shutil
@@ -25,6 +26,13 @@ def told(found):
     if isinstance(found, dict):
         return {k: told(v) for k, v in found.items() if k not in CHANGES_BY_ITSELF}
     return [told(f) for f in found] if isinstance(found, list) else found
+
+
+@functools.cache  # releases of one format share their ports
+def reserve(stored_format):
+    ports = release.STORED_PORTS[stored_format]
+    cell.until(lambda: cell.reserve(ports), 60, "nobody else plays this")
+    return ports
 
 
 class AsBefore(unittest.TestCase):
@@ -53,8 +61,7 @@ class Stored:
     """The members died while clients held locks."""
 
     def setUp(self):
-        ports = release.STORED_PORTS[self.FORMAT]
-        cell.until(lambda: cell.reserve(ports), 60, "nobody else plays this")
+        ports = reserve(self.FORMAT)
         self.top = unpack(self, self.OLD)
         folder = self.top / f"format-{self.FORMAT}"
         self.before = json.loads((folder / "told.json").read_bytes())
@@ -165,6 +172,10 @@ class Format6(Format3):
     OLD, FORMAT = release.V0_5, 6
 
 
+class Format6Of06(Format6):
+    OLD = release.V0_6
+
+
 class Files(AsBefore):
     """The backup, the export and the certificates that a release made."""
     OLD = release.V0_2
@@ -225,6 +236,10 @@ class FilesOf04(Files):
 
 class FilesOf05(Files):
     OLD = release.V0_5
+
+
+class FilesOf06(Files):
+    OLD = release.V0_6
 
 
 class Upgrade:
@@ -385,8 +400,13 @@ class SecuredUpgradeFrom04(SecuredUpgradeFrom02):
     OLD = release.V0_4
 
 
+@cell.full_only  # 0.6 has the same feature level
 class SecuredUpgradeFrom05(SecuredUpgradeFrom02):
     OLD = release.V0_5
+
+
+class SecuredUpgradeFrom06(SecuredUpgradeFrom02):
+    OLD = release.V0_6
 
 
 if __name__ == "__main__":

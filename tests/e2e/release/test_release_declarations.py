@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """All that a release declared is still declared alike: Python signatures with their defaults, exit codes,
-RPCs, HTTP routes, hashed error texts, chart values and build presets. No old test needs to have used it."""
+RPCs, HTTP routes, hashed error texts, chart values, the settings of coord-elect@ and build presets. No old test needs to
+have used it."""
 
 import functools
 import json
@@ -96,6 +97,12 @@ def chart_values(tree):
     return leaves("", yaml.safe_load((tree / "tools/container/chart/values.yaml").read_text()))
 
 
+def elect_settings(tree):
+    """Each word of the unit: its settings file, its variables with their defaults and their quoting, and how it stops and restarts."""
+    lines = re.findall(r"(?m)^(\w+)=(.*)", (tree / "tools/coordctl/coord-elect@.service").read_text())
+    return [(key, word) for key, value in lines if key not in ("Description", "Documentation") for word in value.split()]
+
+
 def state_texts(tree):
     """The state machine stores its answers with their texts, and members compare hashes of them."""
     for path in tree.glob("coordd/state/**/*.[ch]"):
@@ -139,6 +146,9 @@ class Declarations(unittest.TestCase):
 
     def test_chart_values(self):
         self.compare(chart_values, release.V0_4, release.LAST)
+
+    def test_settings_of_the_unit_for_services(self):
+        self.compare(elect_settings, release.LAST)
 
     def test_build_presets(self):
         self.compare(presets, release.V0_3, release.LAST)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What releases 0.3 to 0.5 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
+"""What releases 0.3 to 0.6 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
 whole, and their relays and Python programs work beside this release."""
 
 import contextlib
@@ -122,6 +122,10 @@ class StoredOf05(StoredOf04):
             self.assert_goes_on(own, before)
 
 
+class StoredOf06(StoredOf05):
+    OLD = release.V0_6
+
+
 class Programs(unittest.TestCase):
     OLD = release.V0_3
 
@@ -148,12 +152,18 @@ class Programs(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, done.stderr)
 
 
+@cell.full_only  # the programs of 0.3 and 0.6 are enough for the long tier
 class ProgramsOf04(Programs):
     OLD = release.V0_4
 
 
+@cell.full_only  # 0.6 has the same feature level, and its tests include these
 class ProgramsOf05(Programs):
     OLD = release.V0_5
+
+
+class ProgramsOf06(Programs):
+    OLD = release.V0_6
 
 
 if __name__ == "__main__":

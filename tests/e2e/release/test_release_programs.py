@@ -162,6 +162,13 @@ setup {file}.prod a.example b.example c.example -o json
 setup {file}.prod b.example a.example c.example
 setup {file}.other a.example b.example
 """
+COMMANDS_0_6 = """
+ready -o json
+ready --voters 5 --deadline 100ms
+cert renew {file}.prod --all-members
+lock --no-daemons {}/strict -- sh -c 'exit 7'
+rm -r {}
+"""
 FOLLOWING = ("watch --value / -o json", "watch -r / -o json", "leader --follow {} -o json",
              "lock {}/held -o json", "elect {}/led --value me -o json",
              "create --ephemeral --parents {}/here -o json")
@@ -324,6 +331,11 @@ class InterfacesOf05(InterfacesOf03):
     COUNTS = {"functions": 196, "commands": 69, "options": 59, "exit codes": 20}
 
 
+class InterfacesOf06(InterfacesOf03):
+    OLD = release.V0_6
+    COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
+
+
 class Programs:
     """Each of these is one of (servers, program): both old; then one or both new."""
 
@@ -428,12 +440,18 @@ class ProgramsOf03(Programs, unittest.TestCase):
     PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
 
 
+@cell.full_only  # the programs of 0.3 and 0.6 are enough for the long tier
 class ProgramsOf04(ProgramsOf03):
     OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
 
 
+@cell.full_only  # 0.6 has the same feature level, and all these commands
 class ProgramsOf05(ProgramsOf03):
     OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
+
+
+class ProgramsOf06(ProgramsOf03):
+    OLD, COMMANDS = release.V0_6, ProgramsOf05.COMMANDS + COMMANDS_0_6
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ class Release:
     def __init__(self, version: str, commit: str, formats: tuple[int, ...]) -> None:
         self.version = version
         self.commit = commit
-        self.formats = formats  # the feature levels that it added
+        self.formats = formats  # the feature levels that it added, or else its highest
         self.level = formats[-1]
         self.stored = os.path.join(E2E, "release", version + ".tar.xz")  # see release/make.py
         self.tree = os.path.join(ROOT, "build/releases", version)
@@ -130,7 +130,8 @@ V0_2 = Release("0.2", "b8d86c964071839c952fdf29f96cec5b900a08df", formats=(2, 3)
 V0_3 = Release("0.3", "18d98fdf159dc9216c71e2825d7877707635e611", formats=(4,))
 V0_4 = Release("0.4", "f604981dd4c85f0a268d9165fdbb1cc1f1e8c341", formats=(5,))
 V0_5 = Release("0.5", "5fa2b9f1a0bf348ef43fca4d9b26835dbcdec30f", formats=(6,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5)
+V0_6 = Release("0.6", "b5c0ee098b02e4ed98e367b27f6db2278f09923e", formats=(6,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)
 LAST = ALL[-1]
 
 # Tests that need just one old program take the oldest.

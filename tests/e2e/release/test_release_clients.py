@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+"""Programs that were written for the Go, Java and JavaScript clients of an earlier release compile and pass with this tree's
+clients and gateway. All that those clients declared is still declared alike; there may be more."""
+
+import os
+import pathlib
+import re
+import shutil
+import sys
+import tempfile
+import unittest
+
+from support import cell, clients, gateways, release
+
+# Of the release's own scenarios. In tier all, the stage compat runs the others too.
+SCENARIOS = ("test_waiters_are_served_in_order_with_rising_tokens", "test_shared_locks_semaphores_and_transient_nodes",
+             "test_an_election_and_a_service_are_followed", "test_writes_and_their_conditions",
+             "test_1_force_and_term_are_reported", "test_2_cancelled_work_keeps_its_lock_until_it_ends",
+             "test_2_work_that_throws_releases_its_lock", "test_3_the_call_reports_the_loss_although_the_work_succeeds",
+             "test_4_a_waiter_that_gives_up_leaves_the_queue", "test_7_only_the_grant_stands_for_the_lock",
+             "test_an_invalid_path_or_option_is_named", "test_a_refusal_by_the_cell_ends_the_wait")
+JVM = tuple("-J" + option for option in clients.SHORT_LIVED_JVM)
+
+
+class Client:
+    OLD = release.V0_6
+
+    def setUp(self):
+        """`top` has the release's programs and tests, and this tree's libraries."""
+        self.OLD.build()
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coord-clients-")))
+        for folder in "tests/e2e/support", "tests/e2e/clients", "docs/examples":
+            shutil.copytree(f"{self.OLD.tree}/{folder}", self.top / folder)
+        for folder in "libcoord", "tools", "build":
+            (self.top / folder).symlink_to(clients.ROOT / folder)
+        self.old, self.new = (pathlib.Path(tree, "libcoord", self.LANGUAGE) for tree in (self.OLD.tree, cell.ROOT))
+        self.examples = self.top / "docs/examples" / self.LANGUAGE
+
+    def assert_kept(self, before, now):
+        self.assertGreater(len(set(before)), 80)
+        self.assertEqual(set(before) - set(now), set())
+
+    def test_its_driver_passes_its_scenarios(self):
+        said = clients.succeed(sys.executable, self.top / f"tests/e2e/clients/test_{self.LANGUAGE}_client.py",
+                               *(f"{self.SUITE}.{name}" for name in SCENARIOS), COORD_BIN=cell.BIN)
+        self.assertIn(f"{len(SCENARIOS)} passed, 0 failed, 0 skipped", said)
+
+
+class Go(Client, unittest.TestCase):
+    LANGUAGE, SUITE = "go", "Go"
+
+    @staticmethod
+    def declarations(library):
+        """Each with the struct, interface or group that it is in. Variables are without their values."""
+        block = ""
+        for line in clients.succeed("go", "doc", "-all", ".", cwd=library).splitlines():
+            text = " ".join(line.partition("//")[0].split())
+            if re.match(r"(func|type|const|var) ", line):
+                block = text if text.endswith(("{", "(")) else ""
+                yield text.partition(" = ")[0] if line.startswith("var") else text
+            elif line in ("}", ")"):
+                block = ""
+            elif block and text:
+                yield block, text.partition(" = ")[0] if block.startswith("var") else text
+
+    def test_its_declarations_are_kept(self):
+        self.assert_kept(list(self.declarations(self.old)), self.declarations(self.new))
+        before, now = ((library / "go.mod").read_text().split()[:4] for library in (self.old, self.new))
+        self.assertEqual(now, before, "the module's name, and the oldest Go that builds it")
+
+    def test_its_examples_compile(self):
+        clients.succeed("go", "vet", "./...", cwd=self.examples)
+
+
+class Java(Client, unittest.TestCase):
+    LANGUAGE, SUITE = "java", "Java"
+
+    def compile(self, name, *sources, path=clients.GSON):
+        clients.succeed("javac", *JVM, "--release", "17", "-cp", path, "-d", self.top / name, *sources)
+        return self.top / name
+
+    @staticmethod
+    def declarations(classes):
+        """A supertype is a declaration of its own, so that there may be more."""
+        owner = None
+        for line in clients.succeed("javap", *JVM, "-protected", "-constants", *classes.glob("coord/*.class")).splitlines():
+            if line.endswith("{"):
+                owner, *supertypes = re.split(r" extends | implements |, ?(?=[a-z]+\.)", line.removesuffix(" {"))
+                owner = owner if owner.startswith("public ") else None
+                yield from ((owner, supertype) for supertype in ("", *supertypes) if owner)
+            elif owner and line.startswith(" "):
+                yield owner, line.strip()
+
+    def test_its_declarations_are_kept_and_its_examples_compile(self):
+        old, new = (self.compile(name, *library.glob("src/main/**/*.java")) for name, library in (("old", self.old), ("new", self.new)))
+        self.assert_kept(list(self.declarations(old)), self.declarations(new))
+        self.compile("examples", *self.examples.glob("*.java"), path=f"{new}:{clients.GSON}")
+
+
+class JavaScript(Client, unittest.TestCase):
+    LANGUAGE, SUITE = "js", "JavaScript"
+
+    def test_its_types_are_kept(self):
+        """The compiler judges: what a program passes is still taken, and what it gets still has all members."""
+        types = (self.old / "index.d.ts").read_text()
+        lines = ['import * as Old from "./old";', 'import * as New from "./new";', "export const all: typeof Old = New;"]
+        names = re.findall(r"(?m)^export (?:interface|class|type) (\w+)(<T>)?", types)
+        self.assertGreater(len(names), 10)
+        for name, parameter in names:
+            old, new = (f"{side}.{name}{parameter and '<number>'}" for side in ("Old", "New"))
+            given, taken = (old, new) if re.search("Options|Abortable|Work", name) else (new, old)
+            lines += [f"export const value{name} = (x: {given}): {taken} => x;",
+                      f"export const keys{name} = (x: keyof {old}): keyof {new} => x;"]
+        (self.top / "old.d.ts").write_text(types)
+        shutil.copy(self.new / "index.d.ts", self.top / "new.d.ts")
+        (self.top / "program.ts").write_text("\n".join(lines))
+        clients.succeed("tsc", "--noEmit", "--strict", "--skipLibCheck", "--target", "es2022", "program.ts", cwd=self.top)
+
+    def test_its_examples_run(self):
+        shutil.copytree(self.new, self.top / "node_modules/coord-client")
+        with cell.Cell(1) as own, gateways.Gateway(own) as gateway:
+            address = gateway.url
+            self.assertIn("alone", clients.succeed("node", self.examples / "lock.mjs", COORD_GATEWAY=address))
+            with cell.Running(["node", self.examples / "lead.mjs"], env={**os.environ, "COORD_GATEWAY": address}) as leader:
+                leader.line()
+                self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
+
+
+if __name__ == "__main__":
+    cell.main()
