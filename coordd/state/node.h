@@ -77,7 +77,8 @@ uint64_t node_content_checksum(const struct node *node);
 uint64_t node_modified_revision(const struct node *node);
 /* Writes the path with a NUL behind it; `out` holds STATE_PATH_BYTES_HARD + 1. */
 struct slice node_path(const struct node *node, char *out);
-/* Fills *stat; its path borrows `path`, which must end in a NUL. */
+/* Fills *stat; its path borrows `path`, which must end in a NUL. The answers to writes use it and
+ * are hashed, so a new field here needs a new feature level. */
 void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat);
 
 /* The walk through the whole tree, parents first, children by name. NULL at the

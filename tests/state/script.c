@@ -395,7 +395,7 @@ static void sign(struct script *s, Coord__V1__Command *c)
         c->lowest = c->seq + 1;
 }
 
-static Coord__V1__Command *random_command(struct script *s, const struct state *state)
+Coord__V1__Command *script_command(struct script *s, const struct state *state)
 {
     Coord__V1__Command *c = take(s, sizeof *c);
     coord__v1__command__init(c);
@@ -439,7 +439,7 @@ struct buffer script_next(struct script *s, const struct state *state)
     arena_reset(&s->arena);
     size_t count = 1 + (size_t)below(s, SCRIPT_BATCH_MAX);
     for (size_t i = 0; i < count; i++) {
-        commands[i] = random_command(s, state);
+        commands[i] = script_command(s, state);
         s->hands_over = commands[i]->op_case == COORD__V1__COMMAND__OP_HAND_OVER;
     }
     s->time_ms += below(s, 5);

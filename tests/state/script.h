@@ -32,6 +32,8 @@ void script_init(struct script *s, uint64_t seed);
 void script_release(struct script *s);
 /* The next batch, packed, to be released by the caller. */
 struct buffer script_next(struct script *s, const struct state *state);
+/* A random command, in the script's arena. */
+Coord__V1__Command *script_command(struct script *s, const struct state *state);
 /* A random transaction, in the script's arena. */
 Coord__V1__Transaction *script_transaction(struct script *s, const struct state *state);
 /* What came of it. */

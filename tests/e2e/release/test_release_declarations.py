@@ -17,6 +17,7 @@ import yaml
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 from support import cell, package, release
+import hashes
 
 ANNOTATIONS = {"description", "summary", "example", "examples", "default", "additionalProperties", "required"}
 
@@ -149,6 +150,9 @@ class Declarations(unittest.TestCase):
 
     def test_settings_of_the_unit_for_services(self):
         self.compare(elect_settings, release.LAST)
+
+    def test_the_recorded_state_hashes_are_those_of_the_released_code(self):
+        self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_releases(), "run tests/e2e/release/hashes.py")
 
     def test_build_presets(self):
         self.compare(presets, release.V0_3, release.LAST)
