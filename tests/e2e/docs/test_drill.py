@@ -14,6 +14,12 @@ from support import cell, hosts, manual, outside, release, traffic
 
 HOLDERS = cell.sized(10, 100)  # on each route
 CHECKS_S = 7  # haproxy gives a server up after three checks, 2 s apart
+# The file of an old package is not empty.
+INSTALL = """
+for package; do :; done
+[ -e "$package" ] || exit 100
+[ -s "$package" ] || rm -f old
+[ ! -s "$package" ] || [ -e old ] || case $* in *--allow-downgrades*) touch old ;; *) exit 100 ;; esac"""
 
 
 class Drill(hosts.Hosts):
@@ -21,6 +27,7 @@ class Drill(hosts.Hosts):
 
     def setUp(self):
         release.LAST.build()
+        release.V0_5.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         if cell.FULL:  # an openssl.cnf that prefers P-384 leaves two cores too little time for 300 clients' handshakes
             self.enterContext(mock.patch.dict(os.environ, OPENSSL_CONF=os.devnull))
@@ -32,9 +39,14 @@ class Drill(hosts.Hosts):
                        self.enterContext(traffic.Gateway(self.environment()))]
 
     def set_up_last_release(self):
-        """A machine runs it while it has the file `old`, which the new package removes."""
+        """A machine runs it while it has the file `old`. The operator's old coordctl is that of 0.5.0, which has no `ready`."""
         self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
-        self.program("apt-get", "case $* in *./coordd.deb) rm -f old ;; esac" + hosts.APT_GET)
+        self.program("coordctl", f'[ ! -e {self.folder}/old ] || exec {release.V0_5.coordctl} "$@"\nexec {cell.COORDCTL} "$@"')
+        self.program("apt-get", INSTALL + hosts.APT_GET)
+        (self.folder / "previous").mkdir()
+        for package in "coordd", "coordctl":
+            (self.folder / f"{package}_1.deb").touch()
+            (self.folder / f"previous/{package}_0.deb").write_text("old")
         for host in "abcde":
             (self.folder / host / "old").touch()
         self.sh(f"{release.LAST.coordctl} setup prod --name prod " + " ".join(f"{host}.example" for host in "abcde"))
@@ -82,6 +94,13 @@ class Drill(hosts.Hosts):
     def upgrade(self):
         self.follow("Upgrade")
         self.assertEqual(list(self.folder.glob("?/old")), [])
+
+    def go_back(self):
+        self.follow("Go back to the previous release")
+        for host in "abcde":
+            pid = int((self.folder / host / "pid").read_text())
+            self.assertTrue(os.path.samefile(f"/proc/{pid}/exe", release.LAST.coordd), host)
+        self.assertTrue((self.folder / "old").exists(), "coordctl has gone back too")
 
     def restart(self):
         self.follow("Restart the servers")
@@ -150,8 +169,8 @@ class Drill(hosts.Hosts):
         held = self.holders()
         for route in self.routes:
             route.begin()
-        for job in (self.upgrade, self.change_a_setting, self.renew, self.replace_a_disk, self.shrink, self.restart_three,
-                    self.grow, self.replace_a_machine, self.add_a_neighbour, self.stop_the_neighbour):
+        for job in (self.upgrade, self.go_back, self.upgrade, self.change_a_setting, self.renew, self.replace_a_disk, self.shrink,
+                    self.restart_three, self.grow, self.replace_a_machine, self.add_a_neighbour, self.stop_the_neighbour):
             began = time.monotonic()
             job()
             print(f"{job.__name__}: {time.monotonic() - began:.1f} s", flush=True)
