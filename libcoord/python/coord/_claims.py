@@ -216,8 +216,8 @@ class Claim:
 
     def _unlock(self, ms: int, done: Any, context: Any) -> Any:
         function = lib.coord_resign_async if self.election else lib.coord_unlock_async
+        self.ended.seal()  # first: an interrupt in a call between the next two lines would lose the handle
         handle, self.lock, self.election = self.election or self.lock, ffi.NULL, ffi.NULL
-        self.ended.seal()
         return function(handle, ms, done, context)
 
     def drop(self) -> None:
@@ -261,8 +261,8 @@ class Claim:
                 if not self.safe_ms():
                     self.check()
                     raise errors.NotHeld("the lock is not held")
-                lock, self.lock, self.keeping, self.dropped = self.lock, ffi.NULL, call, dropped
                 self.ended.seal()
+                lock, self.lock, self.keeping, self.dropped = self.lock, ffi.NULL, call, dropped
                 call.started(lib.coord_lock_keep_async(lock, keep_ms, text, FOREVER, lib.post_result,
                                                        call.name))
             await wait(call, self.connection.settings.timeout)
