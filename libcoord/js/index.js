@@ -1,2 +1,2 @@
-export { Cell } from "./lib/cell.js";
-export { CoordError, LostError } from "./lib/errors.js";
+// The code is CommonJS, so a program that loads both kinds has one copy of each class.
+export { Cell, CoordError, LostError } from "./index.cjs";

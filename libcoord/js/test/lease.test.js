@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Lease, now } from "../lib/lease.js";
+import { Lease, now } from "../lib/lease.cjs";
 
 for (const clock of ["monotonic", "wall"]) {
   test(`the ${clock} clock alone ends a lease`, () => {

@@ -7,4 +7,5 @@ export default [
     languageOptions: { ecmaVersion: 2022, globals: globals.nodeBuiltin },
     rules: { eqeqeq: "error", "no-shadow": "error", "prefer-const": "error" },
   },
+  { files: ["**/*.cjs"], languageOptions: { globals: globals.node } },
 ];

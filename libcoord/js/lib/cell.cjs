@@ -1,14 +1,16 @@
-import { termsOf } from "./claim.js";
-import { CoordError } from "./errors.js";
-import { Gateway, checkText, findEndpoint } from "./gateway.js";
-import { Line } from "./line.js";
-import { CHILDREN, LEADER, NODE, read, watch, write } from "./nodes.js";
-import * as renewer from "./renewer.js";
-import { Retrier, wait } from "./retry.js";
+"use strict";
+
+const { termsOf } = require("./claim.cjs");
+const { CoordError } = require("./errors.cjs");
+const { Gateway, checkText, findEndpoint } = require("./gateway.cjs");
+const { Line } = require("./line.cjs");
+const { CHILDREN, LEADER, NODE, read, watch, write } = require("./nodes.cjs");
+const renewer = require("./renewer.cjs");
+const { Retrier, wait } = require("./retry.cjs");
 
 /**
- * @import * as api from "../index.js"
- * @import { Claim, Terms } from "./claim.js"
+ * @import * as api from "../index.cjs"
+ * @import { Claim, Terms } from "./claim.cjs"
  */
 
 // A caller waits so long for the end of its claim, which then goes on in the background.
@@ -29,10 +31,10 @@ function splitArguments(options, work) {
 }
 
 /**
- * index.d.ts has the documentation.
+ * index.d.cts has the documentation.
  * @implements {api.Cell}
  */
-export class Cell {
+class Cell {
   #gateway;
   #report;
   /** @type {Set<Promise<void>>} */
@@ -200,7 +202,7 @@ export class Cell {
     const key = terms.once ? terms : `${terms.margin} ${terms.body}`;
     const line = this.#lines.get(key) ?? new Line(this.#gateway, terms, this.#report);
     this.#lines.set(key, line);
-    /** @type {import("./line.js").Caller} */
+    /** @type {import("./line.cjs").Caller} */
     const caller = { wake() {} };
     const promise = new Promise((resolve) => (caller.wake = () => resolve(undefined)));
     line.join(caller);
@@ -227,3 +229,5 @@ export class Cell {
     this.#gateway.close();
   }
 }
+
+module.exports = { Cell };

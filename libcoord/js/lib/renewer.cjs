@@ -1,13 +1,16 @@
 // Grants are renewed in a worker thread, because the work may block the event loop for longer than
 // a lease. The thread starts with the first claim, and does not keep the process alive.
-import { MessageChannel, Worker, receiveMessageOnPort } from "node:worker_threads";
+"use strict";
 
-import { CoordError } from "./errors.js";
+const { join } = require("node:path");
+const { MessageChannel, Worker, receiveMessageOnPort } = require("node:worker_threads");
+
+const { CoordError } = require("./errors.cjs");
 
 /**
- * @import { Endpoint } from "./gateway.js"
- * @import { Lease } from "./lease.js"
- * @import { Answer, Renewable } from "./renewal.js"
+ * @import { Endpoint } from "./gateway.cjs"
+ * @import { Lease } from "./lease.cjs"
+ * @import { Answer, Renewable } from "./renewal.cjs"
  */
 
 /** @type {Map<string, { lease: Lease, report: (error: CoordError) => void }>} */
@@ -24,11 +27,11 @@ function receive({ id, answer, failure }) {
 }
 
 /** Starts the thread unless it runs. Throws if it has failed. */
-export function prepare() {
+function prepare() {
   if (broken) throw broken;
   if (port) return;
   const { port1, port2 } = new MessageChannel();
-  const worker = new Worker(new URL("./renewer-thread.js", import.meta.url), {
+  const worker = new Worker(join(__dirname, "renewer-thread.cjs"), {
     workerData: port2,
     transferList: [port2],
     execArgv: [], // a thread refuses some of the program's, such as --input-type
@@ -43,7 +46,7 @@ export function prepare() {
 }
 
 /** Delivers the answers that have arrived while the event loop was busy. */
-export function catchUp() {
+function catchUp() {
   for (let next; port && (next = receiveMessageOnPort(port)); ) receive(next.message);
 }
 
@@ -53,14 +56,16 @@ export function catchUp() {
  * @param {Lease} lease
  * @param {(error: CoordError) => void} report
  */
-export function start(endpoint, claim, lease, report) {
+function start(endpoint, claim, lease, report) {
   prepare();
   grants.set(claim.id, { lease, report });
   port?.postMessage({ endpoint, claim });
 }
 
 /** @param {string} id */
-export function stop(id) {
+function stop(id) {
   grants.delete(id);
   port?.postMessage({ stop: id });
 }
+
+module.exports = { catchUp, prepare, start, stop };

@@ -1,10 +1,14 @@
-import { CoordError, asFailure, isUnsent } from "./errors.js";
-import { checkPath, checkText, parse } from "./gateway.js";
-import { Retrier, wait } from "./retry.js";
+"use strict";
+
+const { isUint8Array } = require("node:util").types;
+
+const { CoordError, asFailure, isUnsent } = require("./errors.cjs");
+const { checkPath, checkText, parse } = require("./gateway.cjs");
+const { Retrier, wait } = require("./retry.cjs");
 
 /**
- * @import { Child, Leader, Node, PutOptions } from "../index.js"
- * @import { Gateway, Request, Response } from "./gateway.js"
+ * @import { Child, Leader, Node, PutOptions } from "../index.cjs"
+ * @import { Gateway, Request, Response } from "./gateway.cjs"
  */
 
 /**
@@ -46,14 +50,14 @@ function nodeOf(content, generation) {
 }
 
 /** @type {View<Node | null>} */
-export const NODE = {
+const NODE = {
   route: "/v1/nodes/",
   missing: () => null,
   decode: (response) => nodeOf(response.body, generationOf(response)),
 };
 
 /** @type {View<Child[]>} */
-export const CHILDREN = {
+const CHILDREN = {
   route: "/v1/children/",
   missing: () => [],
   decode: (response) =>
@@ -65,7 +69,7 @@ export const CHILDREN = {
 };
 
 /** @type {View<Leader | null>} */
-export const LEADER = {
+const LEADER = {
   route: "/v1/leaders/",
   missing: () => null,
   decode(response) {
@@ -88,7 +92,7 @@ export const LEADER = {
  * @param {AbortSignal} [signal]
  * @returns {Promise<{ value: T, etag: string }>}
  */
-export async function read(gateway, view, path, signal, known = "") {
+async function read(gateway, view, path, signal, known = "") {
   checkPath(path);
   const response = await gateway.send({
     method: "GET",
@@ -114,7 +118,7 @@ export async function read(gateway, view, path, signal, known = "") {
  * @param {(error: CoordError) => void} report
  * @returns {AsyncGenerator<T, void>}
  */
-export async function* watch(gateway, view, path, signal, report) {
+async function* watch(gateway, view, path, signal, report) {
   const retries = new Retrier(report);
   for (let known = ""; ; ) {
     let state;
@@ -138,10 +142,9 @@ export async function* watch(gateway, view, path, signal, report) {
  * @param {Pick<Request, "method" | "body">} request
  * @param {PutOptions} options
  */
-export async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, signal }) {
+async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, signal }) {
   checkPath(path);
-  if (request.method === "PUT" && !(request.body instanceof Uint8Array))
-    checkText("content", request.body);
+  if (request.method === "PUT" && !isUint8Array(request.body)) checkText("content", request.body);
   const fence = ifHeld === undefined ? "" : `?if_seq=${encodeURIComponent(ifHeld.sequencer)}`;
   const headers = {
     ...(ifGeneration !== undefined && { "if-match": `"${ifGeneration}"` }),
@@ -163,3 +166,5 @@ export async function write(gateway, path, request, { ifGeneration, ifAbsent, if
     throw new CoordError("MAYBE_APPLIED", `"${path}": ${failure.message}`, { cause: failure });
   }
 }
+
+module.exports = { CHILDREN, LEADER, NODE, read, watch, write };

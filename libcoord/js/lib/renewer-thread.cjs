@@ -1,12 +1,14 @@
-// The thread that renews all grants of the process; see renewer.js.
-import { workerData } from "node:worker_threads";
+// The thread that renews all grants of the process; see renewer.cjs.
+"use strict";
 
-import { Gateway } from "./gateway.js";
-import { renew } from "./renewal.js";
+const { workerData } = require("node:worker_threads");
+
+const { Gateway } = require("./gateway.cjs");
+const { renew } = require("./renewal.cjs");
 
 /**
- * @import { Endpoint } from "./gateway.js"
- * @import { Renewable } from "./renewal.js"
+ * @import { Endpoint } from "./gateway.cjs"
+ * @import { Renewable } from "./renewal.cjs"
  */
 
 // A lock that is released sooner costs no renewal.

@@ -1,9 +1,11 @@
-import { Claim } from "./claim.js";
+"use strict";
+
+const { Claim } = require("./claim.cjs");
 
 /**
- * @import { Terms } from "./claim.js"
- * @import { CoordError } from "./errors.js"
- * @import { Gateway } from "./gateway.js"
+ * @import { Terms } from "./claim.cjs"
+ * @import { CoordError } from "./errors.cjs"
+ * @import { Gateway } from "./gateway.cjs"
  * @typedef {{ outcome?: Claim, wake: () => void }} Caller
  */
 
@@ -17,7 +19,7 @@ const MAX_CLAIMS = 32;
  * that is longer than its callers' timeouts, the first caller has nearly always just given up, so a
  * claim of its own would waste the grant. A line never has more claims than callers.
  */
-export class Line {
+class Line {
   #newClaim;
   /** @type {Set<Claim>} */
   #claims = new Set();
@@ -75,3 +77,5 @@ export class Line {
     this.#fill();
   }
 }
+
+module.exports = { Line };

@@ -1,16 +1,18 @@
-import { isTemporary } from "./errors.js";
+"use strict";
 
-/** @import { CoordError } from "./errors.js" */
+const { isTemporary } = require("./errors.cjs");
+
+/** @import { CoordError } from "./errors.cjs" */
 
 const FIRST_PAUSE = 50;
-export const MAX_PAUSE = 2000;
+const MAX_PAUSE = 2000;
 
 /**
  * Waits for the promise, but not beyond the timeout or the signal. It does not tell which came first.
  * @param {{ promise?: Promise<unknown>, timeout?: number, signal?: AbortSignal }} ends
  * @returns {Promise<void>}
  */
-export function wait({ promise, timeout = Infinity, signal }) {
+function wait({ promise, timeout = Infinity, signal }) {
   return new Promise((resolve) => {
     const end = () => {
       clearTimeout(timer);
@@ -26,7 +28,7 @@ export function wait({ promise, timeout = Infinity, signal }) {
 }
 
 /** Doubles its pauses up to a limit. */
-export class Backoff {
+class Backoff {
   #last = 0;
 
   next(limit = MAX_PAUSE) {
@@ -36,7 +38,7 @@ export class Backoff {
 }
 
 /** Decides whether a waiting call goes on after a failure. */
-export class Retrier {
+class Retrier {
   #pauses = new Backoff();
   reached = false; // the gateway has answered this call, so its address is right
   #report;
@@ -66,3 +68,5 @@ export class Retrier {
     return this.#pauses.next();
   }
 }
+
+module.exports = { Backoff, MAX_PAUSE, Retrier, wait };

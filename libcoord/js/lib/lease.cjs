@@ -1,6 +1,8 @@
-import { LostError } from "./errors.js";
+"use strict";
 
-/** @import { Answer } from "./renewal.js" */
+const { LostError } = require("./errors.cjs");
+
+/** @import { Answer } from "./renewal.cjs" */
 
 // Timers stand still during a suspend, so the clocks are read at least so often.
 const CLOCK_INTERVAL = 100;
@@ -12,7 +14,7 @@ const CLOCK_INTERVAL = 100;
  */
 
 /** @returns {Instant} */
-export function now() {
+function now() {
   return { monotonic: Number(process.hrtime.bigint()) / 1e6, wall: Date.now() };
 }
 
@@ -20,12 +22,12 @@ export function now() {
  * @param {Instant} end
  * @param {Instant} [at]
  */
-export function remaining(end, at = now()) {
+function remaining(end, at = now()) {
   return Math.min(end.monotonic - at.monotonic, end.wall - at.wall);
 }
 
 /** Knows for how long a grant is safe, and warns once before that ends. */
-export class Lease {
+class Lease {
   #terms;
   #warning;
   #until;
@@ -95,3 +97,5 @@ export class Lease {
     this.#ended = true;
   }
 }
+
+module.exports = { Lease, now, remaining };

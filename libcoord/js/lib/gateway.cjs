@@ -1,9 +1,11 @@
-import { readFileSync } from "node:fs";
-import http from "node:http";
-import https from "node:https";
-import { urlToHttpOptions } from "node:url";
+"use strict";
 
-import { CoordError } from "./errors.js";
+const { readFileSync } = require("node:fs");
+const http = require("node:http");
+const https = require("node:https");
+const { urlToHttpOptions } = require("node:url");
+
+const { CoordError } = require("./errors.cjs");
 
 const DEFAULT_ADDRESS = "http://127.0.0.1:7470";
 const IDLE_TIMEOUT = 60_000; // shorter than the gateway's
@@ -64,10 +66,10 @@ function readToken(file) {
 }
 
 /**
- * @param {import("../index.js").CellOptions} options
+ * @param {import("../index.cjs").CellOptions} options
  * @returns {Endpoint}
  */
-export function findEndpoint(options) {
+function findEndpoint(options) {
   const address = options.address || process.env.COORD_GATEWAY || DEFAULT_ADDRESS;
   const file = options.tokenFile ?? process.env.COORD_GATEWAY_TOKEN_FILE;
   return {
@@ -82,7 +84,7 @@ export function findEndpoint(options) {
  * @param {string} name
  * @param {unknown} text
  */
-export function checkText(name, text) {
+function checkText(name, text) {
   if (typeof text !== "string" || /\p{Surrogate}/u.test(text))
     throw new CoordError("INVALID", `${name}: must be a well-formed string`);
 }
@@ -91,7 +93,7 @@ export function checkText(name, text) {
  * The gateway checks the rest.
  * @param {string} path
  */
-export function checkPath(path) {
+function checkPath(path) {
   checkText("path", path);
   if (!path.startsWith("/"))
     throw new CoordError("INVALID", `"${path}": path: must begin with a slash`);
@@ -101,7 +103,7 @@ export function checkPath(path) {
  * @param {Response} response
  * @returns {any} undefined if the body is not JSON
  */
-export function parse(response) {
+function parse(response) {
   try {
     return JSON.parse(response.body.toString());
   } catch {
@@ -110,7 +112,7 @@ export function parse(response) {
 }
 
 /** The connections to a gateway. Their number has no limit, so no request waits for another. */
-export class Gateway {
+class Gateway {
   #protocol;
   #agent;
 
@@ -188,3 +190,5 @@ export class Gateway {
     this.#agent.destroy();
   }
 }
+
+module.exports = { Gateway, checkPath, checkText, findEndpoint, parse };

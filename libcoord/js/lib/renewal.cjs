@@ -1,12 +1,14 @@
-import { asFailure } from "./errors.js";
-import { parse } from "./gateway.js";
-import { now } from "./lease.js";
-import { Backoff, wait } from "./retry.js";
+"use strict";
+
+const { asFailure } = require("./errors.cjs");
+const { parse } = require("./gateway.cjs");
+const { now } = require("./lease.cjs");
+const { Backoff, wait } = require("./retry.cjs");
 
 /**
- * @import { CoordError } from "./errors.js"
- * @import { Gateway, Request } from "./gateway.js"
- * @import { Instant } from "./lease.js"
+ * @import { CoordError } from "./errors.cjs"
+ * @import { Gateway, Request } from "./gateway.cjs"
+ * @import { Instant } from "./lease.cjs"
  */
 
 /**
@@ -25,7 +27,7 @@ import { Backoff, wait } from "./retry.js";
  */
 
 /** @param {string} id */
-export function targetOf(id) {
+function targetOf(id) {
   return `/v1/locks/${encodeURIComponent(id)}`;
 }
 
@@ -35,7 +37,7 @@ export function targetOf(id) {
  * @param {Request} request
  * @returns {Promise<Answer>}
  */
-export async function ask(gateway, path, request) {
+async function ask(gateway, path, request) {
   const sent = now(); // before the request, because its answer may come late
   const response = await gateway.send(request);
   const body = parse(response);
@@ -61,7 +63,7 @@ export async function ask(gateway, path, request) {
  * @param {AbortSignal} ending
  * @param {(error: CoordError) => void} onFailure throws to give up
  */
-export async function renew(gateway, { id, path, ttl }, seen, ending, onFailure) {
+async function renew(gateway, { id, path, ttl }, seen, ending, onFailure) {
   const pauses = new Backoff();
   for (let query = `?seen=${encodeURIComponent(seen)}`; !ending.aborted; query = "") {
     try {
@@ -77,3 +79,5 @@ export async function renew(gateway, { id, path, ttl }, seen, ending, onFailure)
   }
   return undefined;
 }
+
+module.exports = { ask, renew, targetOf };

@@ -1,3 +1,5 @@
+"use strict";
+
 const TEMPORARY = new Set([
   "UNREACHABLE",
   "UNAVAILABLE",
@@ -10,7 +12,7 @@ const TEMPORARY = new Set([
   "INSTANCE_GONE",
 ]);
 
-export class CoordError extends Error {
+class CoordError extends Error {
   name = "CoordError";
 
   /**
@@ -24,7 +26,7 @@ export class CoordError extends Error {
   }
 }
 
-export class LostError extends CoordError {
+class LostError extends CoordError {
   name = "LostError";
 
   /**
@@ -42,7 +44,7 @@ export class LostError extends CoordError {
  * Whether the same request may succeed later.
  * @param {CoordError} error
  */
-export function isTemporary(error) {
+function isTemporary(error) {
   return TEMPORARY.has(error.code);
 }
 
@@ -50,7 +52,7 @@ export function isTemporary(error) {
  * Whether no connection could be made.
  * @param {CoordError} error
  */
-export function isUnsent(error) {
+function isUnsent(error) {
   const cause = /** @type {{ syscall?: string, errors?: unknown[] } | undefined} */ (error.cause);
   // A name with several addresses fails with an AggregateError.
   return cause?.syscall === "connect" || cause?.syscall === "getaddrinfo" || !!cause?.errors;
@@ -60,7 +62,9 @@ export function isUnsent(error) {
  * Returns what was caught if it is a failed request, and throws anything else again.
  * @param {unknown} error
  */
-export function asFailure(error) {
+function asFailure(error) {
   if (error instanceof CoordError) return error;
   throw error;
 }
+
+module.exports = { CoordError, LostError, asFailure, isTemporary, isUnsent };

@@ -1,14 +1,16 @@
-import { CoordError, LostError, asFailure, isTemporary, isUnsent } from "./errors.js";
-import { checkPath } from "./gateway.js";
-import { Lease, remaining } from "./lease.js";
-import { ask, renew, targetOf } from "./renewal.js";
-import * as renewer from "./renewer.js";
-import { Backoff, wait } from "./retry.js";
+"use strict";
+
+const { CoordError, LostError, asFailure, isTemporary, isUnsent } = require("./errors.cjs");
+const { checkPath } = require("./gateway.cjs");
+const { Lease, remaining } = require("./lease.cjs");
+const { ask, renew, targetOf } = require("./renewal.cjs");
+const renewer = require("./renewer.cjs");
+const { Backoff, wait } = require("./retry.cjs");
 
 /**
- * @import { LockOptions, Work } from "../index.js"
- * @import { Gateway } from "./gateway.js"
- * @import { Answer } from "./renewal.js"
+ * @import { LockOptions, Work } from "../index.cjs"
+ * @import { Gateway } from "./gateway.cjs"
+ * @import { Answer } from "./renewal.cjs"
  * @typedef {ReturnType<typeof termsOf>} Terms
  */
 
@@ -20,7 +22,7 @@ const DELETE_TIMEOUT = 3000;
  * @param {LockOptions} options
  * @param {string} [value] of a candidate
  */
-export function termsOf(path, options, value) {
+function termsOf(path, options, value) {
   const {
     ttl = 12_000,
     margin = ttl / 6,
@@ -56,7 +58,7 @@ export function termsOf(path, options, value) {
 }
 
 /** One attempt to hold a lock. Its requests do not depend on the caller's signal. */
-export class Claim {
+class Claim {
   #gateway;
   #terms;
   #report;
@@ -208,3 +210,5 @@ export class Claim {
     }
   }
 }
+
+module.exports = { Claim, termsOf };
