@@ -84,6 +84,8 @@ struct coord_session {
     coord_session_callback *callback;
     coord_loss_callback *on_loss;
     bool lets_go_late;
+    bool resumes_locks;      /* COORD_RESUME_LOCKS */
+    bool withholds_orphan;   /* it has not released one, so its lease is not renewed */
     struct witness *witness; /* owned, or NULL; constant */
     void *context;
 };

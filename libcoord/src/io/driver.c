@@ -344,6 +344,9 @@ static void revoked(struct coord_session *s, const Coord__V1__Event *event)
 {
     if (locks_revoked(s, event->handle) || !s->lets_go_late)
         return;
+    s->withholds_orphan = s->resumes_locks;
+    if (s->withholds_orphan)
+        return;
     struct orphan *o = check_calloc(1, sizeof *o);
     o->handle = event->handle;
     o->path = check_strdup(event->path);

@@ -37,8 +37,12 @@ coord_error session_options_check(const coord_session_options *o)
                     TTL_MS_MAX);
     if (o->deadline_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: deadline_ms is negative");
-    if ((o->flags & ~(uint64_t)(COORD_WITNESS | COORD_IGNORE_SUBPROCESSES)) != 0)
+    if ((o->flags & ~(uint64_t)(COORD_WITNESS | COORD_IGNORE_SUBPROCESSES | COORD_RESUME_LOCKS)) !=
+        0)
         return fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
+    if ((o->flags & COORD_RESUME_LOCKS) != 0 && !o->lets_go_late)
+        return fail(COORD_ERR_INVALID,
+                    "options: flags has COORD_RESUME_LOCKS without lets_go_late");
     return COORD_OK;
 }
 
@@ -105,6 +109,7 @@ static struct coord_session *session_new(struct coord_client *client,
     s->callback = options->callback;
     s->on_loss = options->on_loss;
     s->lets_go_late = options->lets_go_late;
+    s->resumes_locks = origin->session != 0 && (options->flags & COORD_RESUME_LOCKS) != 0;
     s->context = options->context;
     return s;
 }
@@ -210,6 +215,8 @@ static coord_error is_open(const struct call *c)
         return (coord_error)s->failed;
     if (s->opened)
         return COORD_OK;
+    if (s->withholds_orphan)
+        return COORD_ERR_NOT_HELD;
     return s->state == COORD_SESSION_EXPIRED ? COORD_ERR_EXPIRED : CALL_PENDING;
 }
 
@@ -220,6 +227,8 @@ static coord_error explain(struct coord_session *s, coord_error e)
         return fail(e, "%s", s->why);
     if (e == COORD_ERR_EXPIRED)
         return fail(e, "the session has expired or does not exist, or the secret is wrong");
+    if (e == COORD_ERR_NOT_HELD)
+        return fail(e, "a lock of the session was taken by force");
     if (e != COORD_ERR_TIMEOUT)
         return e;
     if (s->throttled != NULL &&
