@@ -9,7 +9,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "tools/gateway/gateway.h"
+#include "libcoord/base/hash.h"
+#include "tools/gateway/claim.h"
 
 enum {
     FIRST_WAIT_MS_MAX = 1000, /* then a new claim is reported as waiting */
@@ -19,45 +20,60 @@ enum {
        released within BRIEF_MS waits SPARE_MS for the next claim. */
     BRIEF_MS = 1000,
     SPARE_MS = 50,
+    /* Each resumption costs libmicrohttpd a walk over all waiting connections. So the waits of
+       renewals end on a grid, which is a millisecond wider for so many claims. */
+    CLAIMS_PER_GRID_MS = 200,
     VALUE_COPIES = 3, /* that libcoord and gRPC may keep of a candidate's value */
 };
 
-struct http_claim {
-    struct list link;
-    char id[CLAIM_ID_DIGITS + 1];
-    char *path; /* owned; for the log */
-    int64_t ttl_ms, delay_ms;
-    size_t reserved_bytes;    /* of the buffers, for its value */
-    coord_session *session;   /* owned; NULL while it opens */
-    coord_election *election; /* owned */
-    coord_lock *lock;         /* owned, unless it is the election's */
+/* The tree compares only the first digits of an id, so its timing tells nothing of the others. */
+AVL_BY_NUMBER(by_key, struct http_claim, by_key, key)
 
-    struct exchange *x; /* the one request that waits, or NULL */
-    struct wakeup wakeup;
-    /* Times of loop_now_ms. */
-    int64_t created_ms;
-    int64_t answer_ms;   /* the end of the request's wait */
-    int64_t expiry_ms;   /* without a further request, the claim is lost then */
-    int64_t promised_ms; /* the end of the highest promise; 0 if none binds us */
-    int64_t release_ms;  /* of a lost claim */
-    struct loss loss;
-    bool is_lost, is_closing;
-    bool was_brief;
-    bool is_spare; /* the claim has ended, and only its session is left */
-};
+static struct avl claims = AVL_INIT;
+static struct list spares = {&spares, &spares};
 
-static struct list claims = {&claims, &claims}, spares = {&spares, &spares};
+static uint64_t key_of(const char *id)
+{
+    return hash_bytes(0, slice_of(id, CLAIM_ID_DIGITS / 2));
+}
+
+static struct http_claim *claim_of(struct avl_node *node)
+{
+    return container_of_or_null(node, struct http_claim, by_key);
+}
 
 static struct http_claim *find(const char *id)
 {
     if (strlen(id) != CLAIM_ID_DIGITS)
         return NULL;
-    for (struct list *at = claims.next; at != &claims; at = at->next) {
-        struct http_claim *c = container_of(at, struct http_claim, link);
-        if (web_secret_equals(c->id, id, CLAIM_ID_DIGITS))
-            return c->is_closing ? NULL : c;
-    }
-    return NULL;
+    uint64_t key = key_of(id);
+    struct http_claim *c = claim_of(avl_find(&claims, &key, by_key));
+    return c != NULL && web_secret_equals(c->id, id, CLAIM_ID_DIGITS) && !c->is_closing ? c : NULL;
+}
+
+static void advance(void *context);
+
+bool claim_add(struct http_claim *c)
+{
+    c->key = key_of(c->id);
+    if (avl_insert(&claims, &c->by_key, &c->key, by_key) != NULL)
+        return false;
+    wakeup_init(&c->wakeup, advance, c);
+    list_init(&c->link);
+    gateway.claims_count++;
+    return true;
+}
+
+static void remove_claim(struct http_claim *c)
+{
+    avl_remove(&claims, &c->by_key);
+    gateway.claims_count--;
+}
+
+static void set_waiting(struct http_claim *c, bool is_waiting)
+{
+    gateway.waiters_count = gateway.waiters_count - c->is_waiting + is_waiting;
+    c->is_waiting = is_waiting;
 }
 
 /* ---- answers ---- */
@@ -66,6 +82,8 @@ static enum claim_state state_of(const struct http_claim *c, int64_t lease_ms)
 {
     if (c->is_lost)
         return CLAIM_LOST;
+    if (c->is_resuming)
+        return CLAIM_JEOPARDY;
     return c->lock == NULL ? CLAIM_WAITING : lease_ms > 1 ? CLAIM_HELD : CLAIM_JEOPARDY;
 }
 
@@ -98,8 +116,18 @@ static void answer_ended(struct exchange *x)
 static int64_t promise(struct http_claim *c, int64_t arrival_ms, int64_t lease_end_ms)
 {
     int64_t end_ms = ms_min(lease_end_ms, arrival_ms + c->ttl_ms);
+    bool is_first = c->promised_ms == 0;
     c->promised_ms = ms_max(c->promised_ms, end_ms);
+    if (is_first)
+        claim_save(c);
     return (end_ms - arrival_ms) * 7 / 8;
+}
+
+static const char *sequencer_of(const struct http_claim *c)
+{
+    if (c->is_lost)
+        return NULL;
+    return c->lock != NULL ? coord_lock_sequencer(c->lock) : c->resumed_sequencer;
 }
 
 /* Answers the request that waits, if there is one. */
@@ -119,17 +147,21 @@ static void answer(struct http_claim *c)
     /* The client can renew even if the cell was slow to serve its first request. */
     if (x->request.operation == OP_CLAIM)
         c->expiry_ms = ms_max(x->arrival_ms + c->ttl_ms, now_ms + c->ttl_ms / 2);
+    set_waiting(c, state == CLAIM_WAITING);
     answer_state(x, c->id, state,
                  state == CLAIM_HELD ? promise(c, x->arrival_ms, now_ms + lease_ms) : 0,
-                 c->lock != NULL && !c->is_lost ? coord_lock_sequencer(c->lock) : NULL, &c->loss);
+                 sequencer_of(c), &c->loss);
 }
 
 static bool has_news(const struct http_claim *c)
 {
     const struct request *q = &c->x->request;
     enum claim_state state = state_of(c, coord_lock_safe_ms(c->lock));
+    if (q->operation == OP_RENEW && (c->is_lost || gateway.is_handing_over))
+        return true;
     if (q->operation == OP_RENEW)
-        return c->is_lost || q->seen == NULL || strcmp(q->seen, claim_state_words[state]) != 0;
+        return !c->is_resuming &&
+               (q->seen == NULL || strcmp(q->seen, claim_state_words[state]) != 0);
     return q->operation == OP_CLAIM && state != CLAIM_WAITING;
 }
 
@@ -141,8 +173,10 @@ static void on_closed(void *context, const coord_result *r)
     struct http_claim *c = context;
     answer(c);
     wakeup_cancel(&c->wakeup);
-    list_remove(&c->link);
-    gateway.claims_count -= !c->is_spare;
+    set_waiting(c, false);
+    if (!c->is_spare)
+        remove_claim(c);
+    claim_forget(c);
     buffers_return(c->reserved_bytes);
     free(c->loss.detail);
     free(c->path);
@@ -152,8 +186,14 @@ static void on_closed(void *context, const coord_result *r)
 static void close_session(void *context, const coord_result *r)
 {
     struct http_claim *c = context;
-    if (coord_session_close_async(c->session, c->ttl_ms, on_closed, c) != COORD_OK)
+    if (c->session == NULL ||
+        coord_session_close_async(c->session, c->ttl_ms, on_closed, c) != COORD_OK)
         on_closed(c, r);
+}
+
+void claim_close(struct http_claim *c)
+{
+    close_session(c, NULL);
 }
 
 static void close_spare(void *context)
@@ -174,8 +214,7 @@ static void on_released(void *context, const coord_result *r)
     }
     answer(c);
     c->is_spare = true;
-    gateway.claims_count--;
-    list_remove(&c->link);
+    remove_claim(c);
     list_prepend(&spares, &c->link);
     c->wakeup.fire = close_spare;
     wakeup_set(&c->wakeup, loop_now_ms() + SPARE_MS);
@@ -189,6 +228,10 @@ static void release(struct http_claim *c)
     c->lock = NULL;
     c->is_closing = true;
     losses_remember(c->id, &c->loss);
+    if (c->session == NULL) {
+        claim_close_unattached(c);
+        return;
+    }
     if (lock == NULL)
         coord_cancel(c->session, c);
     else if (c->election == NULL)
@@ -200,7 +243,7 @@ static void release(struct http_claim *c)
 }
 
 /* A claim that was never reported as held has nothing to wait for. */
-static void lose(struct http_claim *c, enum loss_reason reason, int64_t release_ms)
+void claim_lose(struct http_claim *c, enum loss_reason reason, int64_t release_ms)
 {
     if (c->is_lost)
         return;
@@ -208,6 +251,8 @@ static void lose(struct http_claim *c, enum loss_reason reason, int64_t release_
     c->release_ms = c->promised_ms != 0 ? release_ms : 0;
     c->loss.reason = reason;
     loss_log(&c->loss, c->path);
+    if (c->promised_ms != 0)
+        claim_save(c);
 }
 
 static enum loss_reason reason_in_cell(const struct http_claim *c)
@@ -228,11 +273,11 @@ static void advance(void *context)
     int64_t now_ms = loop_now_ms();
     /* Without the id, its client can neither renew nor release it. */
     if (awaits_first_answer(c) && exchange_has_left(c->x))
-        lose(c, LOSS_ABANDONED, 0);
+        claim_lose(c, LOSS_ABANDONED, 0);
     if (now_ms >= c->expiry_ms) /* the cell delays no lock that is released */
-        lose(c, LOSS_EXPIRED, c->expiry_ms + c->delay_ms);
+        claim_lose(c, LOSS_EXPIRED, c->expiry_ms + c->delay_ms);
     if (c->lock != NULL && coord_lock_lost(c->lock))
-        lose(c, reason_in_cell(c), c->promised_ms);
+        claim_lose(c, reason_in_cell(c), c->promised_ms);
     if (c->x != NULL && (now_ms >= c->answer_ms || has_news(c)))
         answer(c);
     bool releases = c->is_lost && !c->is_closing && now_ms >= c->release_ms;
@@ -240,7 +285,7 @@ static void advance(void *context)
         wakeup_set(&c->wakeup, c->answer_ms);
     else if (!releases && !c->is_closing)
         wakeup_set(&c->wakeup, c->is_lost ? c->release_ms : c->expiry_ms);
-    if (releases && c->session != NULL)
+    if (releases && c->session_id != 0 && !c->is_resuming)
         release(c);
 }
 
@@ -253,16 +298,17 @@ static void fail(struct http_claim *c, coord_error error, const char *text)
         exchange_ignore_hangup(c->x);
         holders_refuse(c->x, error, text);
         c->x = NULL;
-        lose(c, LOSS_ABANDONED, 0); /* nobody will ask, as nobody has the id */
+        claim_lose(c, LOSS_ABANDONED, 0); /* nobody will ask, as nobody has the id */
     } else if (!c->is_lost) {
         c->loss = (struct loss){.error = error, .detail = check_strdup(text)};
-        lose(c, error == COORD_ERR_EXPIRED ? LOSS_SESSION_ENDED : LOSS_REFUSED, 0);
+        claim_lose(c, error == COORD_ERR_EXPIRED ? LOSS_SESSION_ENDED : LOSS_REFUSED, 0);
     }
 }
 
 static void on_acquired(void *context, const coord_result *r)
 {
     struct http_claim *c = context;
+    set_waiting(c, false);
     c->election = r->election;
     c->lock =
         r->election != NULL ? (coord_lock *)(uintptr_t)coord_election_lock(r->election) : r->lock;
@@ -283,13 +329,13 @@ static int64_t first_wait_ms(const struct http_claim *c)
 static coord_error acquire(struct http_claim *c, const struct request *q)
 {
     const char *path = q->path;
-    int64_t timeout_ms = q->try_once ? 0 : COORD_FOREVER;
+    int64_t timeout_ms = c->is_try ? 0 : COORD_FOREVER;
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
     options.shared = q->shared;
     options.transient = q->transient;
     options.delay_ms = (uint32_t)q->delay_ms;
     options.try_deadline_ms = gateway.deadline_ms;
-    if (!q->try_once)
+    if (!c->is_try)
         c->answer_ms = loop_now_ms() + first_wait_ms(c);
     if (q->value != NULL)
         return coord_campaign_with_async(c->session, path, q->value, strlen(q->value), &options,
@@ -309,6 +355,9 @@ static void on_opened(void *context, const coord_result *r)
         return;
     }
     c->session = r->session;
+    c->session_id = coord_session_id(c->session);
+    coord_session_secret(c->session, c->secret);
+    claim_save(c);
     coord_error error = c->is_lost ? COORD_OK : acquire(c, &c->x->request);
     if (error != COORD_OK)
         fail(c, error, coord_error_detail());
@@ -320,7 +369,7 @@ static void on_state(void *context, coord_session *session, coord_session_state 
     (void)session;
     struct http_claim *c = context;
     if (state == COORD_SESSION_EXPIRED)
-        lose(c, LOSS_SESSION_ENDED, c->promised_ms + c->delay_ms);
+        claim_lose(c, LOSS_SESSION_ENDED, c->promised_ms + c->delay_ms);
     wakeup_set(&c->wakeup, 0);
 }
 
@@ -328,6 +377,18 @@ static void on_revoked(void *context, coord_session *session, const coord_loss *
 {
     (void)session, (void)loss;
     wakeup_set(&((struct http_claim *)context)->wakeup, 0);
+}
+
+coord_session_options claim_session_options(struct http_claim *c)
+{
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.ttl_ms = (uint32_t)c->ttl_ms;
+    options.deadline_ms = ms_min(gateway.deadline_ms, c->ttl_ms);
+    options.callback = on_state;
+    options.on_loss = on_revoked;
+    options.context = c;
+    options.lets_go_late = true;
+    return options;
 }
 
 /* ---- requests ---- */
@@ -354,36 +415,31 @@ void claim_create(struct exchange *x)
     size_t reserved_bytes = length > BUFFER_BYTES_EXEMPT ? length * VALUE_COPIES : 0;
     if (!exchange_reserve_lasting(x, reserved_bytes))
         return;
-    uint8_t secret[CLAIM_ID_DIGITS / 2];
-    CHECK(getrandom(secret, sizeof(secret), 0) == (ssize_t)sizeof(secret));
     struct http_claim *c = spare_or_new(x->request.ttl_ms);
     coord_session *session = c->session;
+    uint32_t slot = c->slot;
     *c = (struct http_claim){.path = check_strdup(x->request.path),
                              .ttl_ms = x->request.ttl_ms,
                              .delay_ms = x->request.delay_ms,
                              .reserved_bytes = reserved_bytes,
+                             .slot = slot,
+                             .is_try = x->request.try_once || x->lacks_place,
                              .x = x,
                              .created_ms = x->arrival_ms,
                              .answer_ms = INT64_MAX,
                              .expiry_ms = INT64_MAX};
-    hex_encode(secret, sizeof(secret), c->id);
-    wakeup_init(&c->wakeup, advance, c);
+    do {
+        uint8_t secret[CLAIM_ID_DIGITS / 2];
+        CHECK(getrandom(secret, sizeof(secret), 0) == (ssize_t)sizeof(secret));
+        hex_encode(secret, sizeof(secret), c->id);
+    } while (!claim_add(c));
     exchange_on_hangup(x, &c->wakeup);
-    list_init(&c->link);
-    list_prepend(&claims, &c->link);
-    gateway.claims_count++;
     if (session != NULL) {
         on_opened(c, &(coord_result){.session = session});
         return;
     }
 
-    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.ttl_ms = (uint32_t)c->ttl_ms;
-    options.deadline_ms = ms_min(gateway.deadline_ms, c->ttl_ms);
-    options.callback = on_state;
-    options.on_loss = on_revoked;
-    options.context = c;
-    options.lets_go_late = true;
+    coord_session_options options = claim_session_options(c);
     coord_error error = coord_session_open_async(gateway.client, &options, on_opened, c);
     if (error != COORD_OK)
         on_opened(c, &(coord_result){.error = error, .detail = coord_error_detail()});
@@ -400,6 +456,7 @@ void claim_renew(struct exchange *x)
     int64_t lease_ms = coord_lock_safe_ms(c->lock), wait_ms = c->ttl_ms / 6;
     c->x = x;
     c->answer_ms = x->arrival_ms + (lease_ms > 0 ? ms_min(wait_ms, lease_ms / 4) : wait_ms);
+    c->answer_ms -= c->answer_ms % (1 + (int64_t)gateway.claims_count / CLAIMS_PER_GRID_MS);
     c->expiry_ms = x->arrival_ms + c->ttl_ms;
     advance(c);
 }
@@ -411,9 +468,11 @@ void claim_delete(struct exchange *x)
         answer_ended(x);
         return;
     }
-    c->was_brief = !c->is_lost && x->arrival_ms < c->created_ms + BRIEF_MS;
-    lose(c, LOSS_RELEASED, 0);
+    c->was_brief =
+        !c->is_lost && c->resumed_sequencer == NULL && x->arrival_ms < c->created_ms + BRIEF_MS;
     c->promised_ms = c->release_ms = 0;
+    claim_lose(c, LOSS_RELEASED, 0);
+    claim_save(c);
     answer(c);
     c->x = x;
     c->answer_ms = x->arrival_ms + DELETE_WAIT_MS;
@@ -425,17 +484,26 @@ void claims_stop(void)
 {
     while (!list_empty(&spares))
         close_spare(container_of(spares.next, struct http_claim, link));
-    for (struct list *at = claims.next; at != &claims; at = at->next) {
-        struct http_claim *c = container_of(at, struct http_claim, link);
-        lose(c, LOSS_STOPPING, c->promised_ms + c->delay_ms);
+    for (struct avl_node *at = avl_first(&claims); at != NULL; at = avl_next(at)) {
+        struct http_claim *c = claim_of(at);
+        if (!gateway.is_handing_over || (c->promised_ms == 0 && !c->is_try))
+            claim_lose(c, LOSS_STOPPING, c->promised_ms + c->delay_ms);
         wakeup_set(&c->wakeup, 0);
     }
+}
+
+bool claims_are_at_rest(void)
+{
+    for (struct avl_node *at = avl_first(&claims); at != NULL; at = avl_next(at))
+        if (claim_of(at)->promised_ms == 0 || claim_of(at)->x != NULL)
+            return false;
+    return gateway.claims_count == claims.count; /* the others are kept locks */
 }
 
 int64_t claims_promised_ms(void)
 {
     int64_t end_ms = 0;
-    for (struct list *at = claims.next; at != &claims; at = at->next)
-        end_ms = ms_max(end_ms, container_of(at, struct http_claim, link)->promised_ms);
+    for (struct avl_node *at = avl_first(&claims); at != NULL; at = avl_next(at))
+        end_ms = ms_max(end_ms, claim_of(at)->promised_ms);
     return end_ms;
 }

@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "tools/common/text.h"
 #include "tools/gateway/gateway.h"
 
 enum {
@@ -17,7 +18,8 @@ enum {
     LINGERING_MAX = 64, /* further ones are closed at once */
     OTHER_FDS = CLOSING_MAX + LINGERING_MAX + 128,
     LINGER_MS = 2000,
-    NEWCOMERS_COUNT = 64, /* so many of the newest connections get time to send their request */
+    SPARE_CONNECTIONS = 96, /* beside one for each request that may wait */
+    NEWCOMERS_COUNT = 64,   /* so many of the newest connections get time to send their request */
 };
 
 struct connection {
@@ -30,7 +32,12 @@ struct connection {
 };
 
 static struct list claimants = {&claimants, &claimants}, others = {&others, &others};
-static unsigned open_count, open_max = CONNECTIONS_MAX, lingering_count;
+static unsigned open_count, open_max, lingering_count;
+
+unsigned connections_max(void)
+{
+    return 2 * (unsigned)gateway.claims_max + WATCHERS_MAX + CALLS_MAX + SPARE_CONNECTIONS;
+}
 
 unsigned connections_init(void)
 {
@@ -38,10 +45,15 @@ unsigned connections_init(void)
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     if (setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max}) == 0)
         limit.rlim_cur = limit.rlim_max;
-    if (limit.rlim_cur < CONNECTIONS_MAX + OTHER_FDS) {
+    open_max = connections_max();
+    if (limit.rlim_cur < open_max + OTHER_FDS) {
         unsigned fds = (unsigned)limit.rlim_cur;
         open_max = fds > 2 * OTHER_FDS ? fds - OTHER_FDS : fds / 2;
     }
+    if (open_max <= gateway.claims_max)
+        text_message("gateway: the limit on descriptors leaves only %u connections, and each claim "
+                     "needs one",
+                     open_max);
     return open_max + CLOSING_MAX;
 }
 
@@ -78,17 +90,27 @@ void connection_linger(struct MHD_Connection *c)
     state_of(c)->lingers = true;
 }
 
-static void replace_one(void)
+static void close_oldest(struct list *from)
 {
-    const struct list *at = others.next;
-    for (size_t i = 0; i < NEWCOMERS_COUNT && at != &others; i++)
-        at = at->next;
-    struct list *from = at != &others || list_empty(&claimants) ? &others : &claimants;
     struct connection *k = container_of(from->next, struct connection, link);
     list_remove(&k->link);
     k->is_replaced = true;
     open_count--;
     (void)shutdown(k->fd, SHUT_RDWR);
+}
+
+void connections_close_idle(void)
+{
+    while (!list_empty(&others) || !list_empty(&claimants))
+        close_oldest(list_empty(&others) ? &claimants : &others);
+}
+
+static void replace_one(void)
+{
+    const struct list *at = others.next;
+    for (size_t i = 0; i < NEWCOMERS_COUNT && at != &others; i++)
+        at = at->next;
+    close_oldest(at != &others || list_empty(&claimants) ? &others : &claimants);
 }
 
 /* Closing a socket with unread data resets it, and the client would not see our refusal

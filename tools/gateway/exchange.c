@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "tools/common/memory.h"
-#include "tools/gateway/gateway.h"
+#include "tools/gateway/state_file.h"
 
 static size_t buffers_bytes;
 
@@ -122,6 +122,10 @@ void answer_bytes(struct exchange *x, unsigned status, const char *type, struct 
         web_add_header(x->response, "WWW-Authenticate", "Bearer");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
         web_add_header(x->response, "Allow", x->request.allow);
+    if (state_file_is_kept() && (!gateway.is_stopping || gateway.is_handing_over))
+        web_add_header(x->response, "Coord-Resumes", "true");
+    if (gateway.is_handing_over) /* no request then meets the closing of an idle connection */
+        web_add_header(x->response, "Connection", "close");
     exchange_ignore_hangup(x);
     if (x->is_suspended)
         server_resume(x);

@@ -25,6 +25,7 @@ struct exchange {
     size_t reserved_bytes;
     struct request request;
     bool has_headers, is_suspended, is_probed;
+    bool lacks_place;      /* it would wait for a lock, but the gateway has no room for a waiter */
     struct wakeup *hangup; /* borrowed; NULL: nobody watches for one */
 
     bool has_tag; /* the handler sets both for an answer with an ETag */

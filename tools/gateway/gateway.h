@@ -7,12 +7,10 @@
 #include "libcoord/base/check.h"
 #include "tools/gateway/exchange.h"
 
-/* Beyond each of the first three, the answer is 429. Their sum leaves connections for renewals. */
+/* Beyond each of the first two, and beyond gateway.claims_max, the answer is 429. */
 enum {
-    CLAIMS_MAX = 1000, /* with the kept locks that are being taken */
     WATCHERS_MAX = 1000,
-    CALLS_MAX = 1000,       /* other requests that wait for the cell */
-    CONNECTIONS_MAX = 4096, /* a further one replaces an idle one */
+    CALLS_MAX = 1000, /* other requests that wait for the cell */
     /* A request that meets the closing of its connection is lost. So the clients' pools close first
        (Go's after 90 s), and no usual period of a ticker equals this. */
     CONNECTION_IDLE_S = 127,
@@ -22,8 +20,12 @@ enum {
 extern struct gateway {
     coord_client *client; /* owned */
     int64_t deadline_ms;  /* of a call to the cell */
-    size_t claims_count, watchers_count, calls_count;
+    size_t claims_max;    /* so many may wait, and so many others are admitted beside them */
+    size_t claims_count;  /* with the kept locks that are being taken */
+    size_t waiters_count; /* of those, the ones that wait in a queue */
+    size_t watchers_count, calls_count;
     bool is_stopping;
+    bool is_handing_over; /* it stops, and leaves its holders to the next gateway */
 } gateway;
 
 /* ---- listener.c: the listening socket ---- */
@@ -54,6 +56,8 @@ bool access_admits(struct exchange *x);
 
 /* ---- connections.c: the bound on connections ---- */
 
+/* A further one replaces an idle one. The bound leaves connections for renewals. */
+unsigned connections_max(void);
 /* Raises the limit on descriptors. Returns the number of connections that libmicrohttpd needs. */
 unsigned connections_init(void);
 void connections_notify(void *context, struct MHD_Connection *c, void **state,
@@ -67,11 +71,14 @@ void connection_set_busy(struct MHD_Connection *c);
 void connection_set_idle(struct MHD_Connection *c, bool serves_claim);
 /* The connection will be closed while the client may still be sending. */
 void connection_linger(struct MHD_Connection *c);
+void connections_close_idle(void);
 
 /* ---- server.c: from libmicrohttpd to the handlers ---- */
 
 bool server_start(int listen_fd);
 void server_run(void);
+/* Accepts the connections that wait, and closes the listening socket. */
+void server_stop_listening(void);
 /* The time until the next server_run, at most `max_ms`. */
 int64_t server_wait_ms(int64_t max_ms);
 void server_resume(struct exchange *x);
@@ -122,13 +129,19 @@ void losses_remember(const char *id, struct loss *loss);
 /* Never NULL. Valid until the next losses_remember. */
 const struct loss *losses_find(const char *id);
 
-/* ---- the handlers: claim.c, holders.c, kept.c, reads.c, writes.c ---- */
+/* ---- the handlers: claim.c, resume.c, holders.c, kept.c, reads.c, writes.c ---- */
 
 void claim_create(struct exchange *x);
 void claim_renew(struct exchange *x);
 void claim_delete(struct exchange *x);
-/* Makes every claim lost. */
+/* Takes over the claims in the state file. */
+void claims_resume(void);
+/* Whether a claim of the last gateway that nobody relies on may still hold a lock. */
+bool claims_have_leftovers(void);
+/* Makes every claim lost, except those that are handed over. */
 void claims_stop(void);
+/* Whether only claims with a promise remain, and none has a request. */
+bool claims_are_at_rest(void);
 /* The latest end of a promise that its client has not given up, or 0. */
 int64_t claims_promised_ms(void);
 

@@ -141,6 +141,10 @@ void holders_refuse(struct exchange *x, coord_error error, const char *text)
 {
     if (error != COORD_ERR_LOCK_HELD)
         answer_error(x, error == COORD_ERR_MAYBE_APPLIED ? COORD_ERR_UNAVAILABLE : error, text);
+    else if (x->lacks_place)
+        answer_error(
+            x, COORD_ERR_THROTTLED,
+            "the lock is held, and the gateway has no room for a waiter; see --max-claims");
     else if (gateway.is_stopping || gateway.calls_count >= CALLS_MAX)
         answer_held(x, text, NULL);
     else

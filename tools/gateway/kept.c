@@ -13,6 +13,7 @@ struct taking {
     coord_session *session; /* owned */
     struct wakeup hangup;
     char *sequencer; /* owned; NULL until the lock is granted */
+    int64_t wait_ms;
     bool is_keeping, is_withdrawn;
 };
 
@@ -25,6 +26,7 @@ static void finish(struct taking *t)
     wakeup_cancel(&t->hangup);
     list_remove(&t->link);
     gateway.claims_count--;
+    gateway.waiters_count -= t->wait_ms > 0;
     free(t->sequencer);
     free(t);
 }
@@ -73,7 +75,7 @@ static void on_acquired(void *context, const coord_result *r)
     t->is_keeping = true;
     if (r->error == COORD_OK)
         t->sequencer = check_strdup(coord_lock_sequencer(r->lock));
-    if (r->error == COORD_ERR_TIMEOUT && q->wait_ms > 0 && coord_session_safe_ms(t->session) > 0)
+    if (r->error == COORD_ERR_TIMEOUT && t->wait_ms > 0 && coord_session_safe_ms(t->session) > 0)
         fail(t, COORD_ERR_LOCK_HELD, "the lock was not granted within wait_ms");
     else if (r->error != COORD_OK)
         fail(t, r->error, r->detail);
@@ -94,8 +96,8 @@ static void on_opened(void *context, const coord_result *r)
     else if (t->is_withdrawn)
         fail(t, COORD_ERR_CANCELLED, "the wait was cancelled");
     else
-        check_start(t, coord_lock_acquire_all_async(t->session, &path, 1, &options,
-                                                    t->x->request.wait_ms, on_acquired, t));
+        check_start(t, coord_lock_acquire_all_async(t->session, &path, 1, &options, t->wait_ms,
+                                                    on_acquired, t));
 }
 
 static void withdraw(void *context)
@@ -119,7 +121,9 @@ void kept_take(struct exchange *x)
     t->x = x;
     list_init(&t->link);
     list_append(&takings, &t->link);
+    t->wait_ms = x->lacks_place ? 0 : x->request.wait_ms;
     gateway.claims_count++;
+    gateway.waiters_count += t->wait_ms > 0;
     wakeup_init(&t->hangup, on_hangup, t);
     exchange_on_hangup(x, &t->hangup);
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;

@@ -79,7 +79,7 @@ bool listener_open(struct listener *l)
     if (l->is_unix && is_stale(l))
         listener_remove(l);
     umask(0177);
-    l->fd = web_listen((struct sockaddr *)&l->at, l->length, CONNECTIONS_MAX);
+    l->fd = web_listen((struct sockaddr *)&l->at, l->length, (int)connections_max());
     return l->fd >= 0;
 }
 

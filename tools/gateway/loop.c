@@ -1,9 +1,8 @@
-/* loop.c - see loop.h. The wakeups are unsorted: there are a few thousand, and most never fire. */
+/* loop.c - see loop.h. */
 #include "tools/gateway/loop.h"
 
 #include <sys/epoll.h>
 
-#include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
@@ -11,26 +10,42 @@
 enum { EVENTS_MAX = 64 }; /* in one turn */
 
 static int epoll_fd;
-static struct list wakeups = {&wakeups, &wakeups};
-static int64_t earliest_ms = INT64_MAX; /* no wakeup is due before it */
+static struct avl wakeups = AVL_INIT;
+static uint64_t settings_count;
+static int64_t
+    turn_ms; /* no setting is earlier, so one made in this turn follows all that are due */
+
+static int by_time(const void *key, const struct avl_node *node)
+{
+    const struct wakeup *a = key, *b = container_of(node, struct wakeup, by_time);
+    if (a->due_ms != b->due_ms)
+        return a->due_ms < b->due_ms ? -1 : 1;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+static struct wakeup *earliest(void)
+{
+    return container_of_or_null(avl_first(&wakeups), struct wakeup, by_time);
+}
 
 void wakeup_init(struct wakeup *t, void (*fire)(void *context), void *context)
 {
     *t = (struct wakeup){.fire = fire, .context = context};
-    list_init(&t->link);
 }
 
 void wakeup_set(struct wakeup *t, int64_t due_ms)
 {
-    list_remove(&t->link);
-    list_append(&wakeups, &t->link);
-    t->due_ms = due_ms;
-    earliest_ms = ms_min(earliest_ms, due_ms);
+    wakeup_cancel(t);
+    t->due_ms = ms_max(due_ms, turn_ms);
+    t->number = ++settings_count;
+    avl_insert(&wakeups, &t->by_time, t, by_time);
 }
 
 void wakeup_cancel(struct wakeup *t)
 {
-    list_remove(&t->link);
+    if (t->number != 0)
+        avl_remove(&wakeups, &t->by_time);
+    t->number = 0;
 }
 
 int64_t loop_now_ms(void)
@@ -55,33 +70,25 @@ void loop_forget(int fd)
     (void)epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL);
 }
 
-/* A callback may set or cancel any wakeup. */
-static void fire_due(int64_t now_ms)
+/* A callback may set or cancel any wakeup. What it sets fires in a later turn. */
+static void fire_due(void)
 {
-    struct list pending;
-    list_init(&pending);
-    list_append_all(&pending, &wakeups);
-    earliest_ms = INT64_MAX;
-    while (!list_empty(&pending)) {
-        struct wakeup *t = container_of(pending.next, struct wakeup, link);
-        if (t->due_ms > now_ms) {
-            wakeup_set(t, t->due_ms);
-        } else {
-            wakeup_cancel(t);
-            t->fire(t->context);
-        }
+    uint64_t last = settings_count;
+    turn_ms = loop_now_ms();
+    for (struct wakeup *t; (t = earliest()) != NULL && t->due_ms <= turn_ms && t->number <= last;) {
+        wakeup_cancel(t);
+        t->fire(t->context);
     }
 }
 
 void loop_iterate(int64_t wait_ms)
 {
     struct epoll_event events[EVENTS_MAX];
-    wait_ms = ms_max(0, ms_min(wait_ms, earliest_ms - loop_now_ms()));
-    int count = epoll_wait(epoll_fd, events, EVENTS_MAX, (int)wait_ms);
+    if (earliest() != NULL)
+        wait_ms = ms_min(wait_ms, earliest()->due_ms - loop_now_ms());
+    int count = epoll_wait(epoll_fd, events, EVENTS_MAX, (int)ms_max(0, wait_ms));
     for (int i = 0; i < count; i++)
         if (events[i].data.ptr != NULL)
             wakeup_set(events[i].data.ptr, 0);
-    int64_t now_ms = loop_now_ms();
-    if (earliest_ms <= now_ms)
-        fire_due(now_ms);
+    fire_due();
 }

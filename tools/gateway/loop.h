@@ -4,12 +4,14 @@
 
 #include <stdint.h>
 
+#include "libcoord/base/avl.h"
 #include "libcoord/base/list.h"
 
 /* A callback that runs once at a time, or earlier if its descriptor has an event. */
 struct wakeup {
-    struct list link;
+    struct avl_node by_time; /* while it is set */
     int64_t due_ms;
+    uint64_t number; /* of its setting, which orders equal times; 0: it is not set */
     void (*fire)(void *context);
     void *context; /* borrowed while the wakeup is set */
 };

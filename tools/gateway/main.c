@@ -1,6 +1,7 @@
 /* main.c - coord-gateway, which `coordctl gateway` executes.
  *
  *   coord-gateway ADDRESS DEADLINE_MS TOKEN_FILE|'' token|no-token|loopback local|remote table|json
+ *                 CLAIMS_MAX STATE_DIR|''
  *
  * The environment names the cell, as for every client. */
 #define _GNU_SOURCE
@@ -13,7 +14,7 @@
 #include "libcoord/system/ending.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
-#include "tools/gateway/gateway.h"
+#include "tools/gateway/state_file.h"
 
 enum {
     EXIT_REFUSED = 1,
@@ -21,6 +22,10 @@ enum {
     REPORT_MS = 1000,
     STOPPING_TURN_MS = 20,
     FINISH_MS = 2000, /* for the last releases and answers */
+    /* A hand-over uses up its holders' safe time, so its steps are brief. */
+    LAST_REQUESTS_MS = 100, /* for the connections that busy clients still have */
+    HAND_OVER_MS_MAX = 500, /* then requests that wait for the cell lose their answers */
+    LEFTOVERS_MS_MAX = 500, /* then a try may find its lock held by a claim that is ending */
 };
 
 struct gateway gateway;
@@ -28,12 +33,16 @@ struct gateway gateway;
 static struct wakeup signal_wakeup, report_wakeup;
 static int signal_fd;
 static unsigned signals_count;
+static bool is_interrupted;
 
 static void on_signal(void *context)
 {
     (void)context;
     struct signalfd_siginfo info;
-    signals_count += read(signal_fd, &info, sizeof(info)) > 0;
+    if (read(signal_fd, &info, sizeof(info)) <= 0)
+        return;
+    signals_count++;
+    is_interrupted |= info.ssi_signo == SIGINT;
 }
 
 /* Logs each change of the connection to the cell. */
@@ -54,6 +63,7 @@ static bool start_loop(void)
 {
     sigset_t ending = web_ending_signals();
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* the write to the state file fails instead */
     pthread_sigmask(SIG_BLOCK, &ending, NULL);
     signal_fd = signalfd(-1, &ending, SFD_CLOEXEC | SFD_NONBLOCK);
     if (signal_fd < 0 || !loop_init())
@@ -80,14 +90,19 @@ static bool is_finished(void)
            gateway.claims_count == 0 && server_wait_ms(1) > 0;
 }
 
-/* A second signal ends it at once. The sessions that remain are abandoned, and expire. */
-static void drain(void)
+static void begin_to_stop(void)
 {
     gateway.is_stopping = true;
     wakeup_cancel(&report_wakeup);
     claims_stop();
     kept_stop();
     reads_restart();
+}
+
+/* A second signal ends it at once. The sessions that remain are abandoned, and expire. */
+static void drain(void)
+{
+    begin_to_stop();
     if (loop_now_ms() < claims_promised_ms())
         text_message("gateway: stopping when the held locks are released or their time has passed");
     while (signals_count == 1 && loop_now_ms() < claims_promised_ms())
@@ -97,13 +112,54 @@ static void drain(void)
         turn(STOPPING_TURN_MS);
 }
 
+static bool is_at_rest(void)
+{
+    return gateway.calls_count + gateway.watchers_count == 0 && claims_are_at_rest() &&
+           server_wait_ms(1) > 0;
+}
+
+/* The state file is always up to date, so this only spares the requests that are under way. */
+static void hand_over(const struct listener *listener)
+{
+    int64_t began_ms = loop_now_ms(), end_ms = began_ms + HAND_OVER_MS_MAX;
+    listener_remove(listener);
+    server_stop_listening();
+    gateway.is_handing_over = true;
+    begin_to_stop();
+    text_message("gateway: stopping, and leaving the held locks to the next gateway");
+    while (signals_count == 1 && loop_now_ms() < end_ms &&
+           (loop_now_ms() < began_ms + LAST_REQUESTS_MS || !is_at_rest()))
+        turn(STOPPING_TURN_MS);
+    connections_close_idle();
+    while (signals_count == 1 && loop_now_ms() < end_ms && is_at_rest() && !calls_finish())
+        turn(STOPPING_TURN_MS);
+}
+
+/* New connections wait in the backlog meanwhile. */
+static void resume(void)
+{
+    claims_resume();
+    int64_t end_ms = loop_now_ms() + LEFTOVERS_MS_MAX;
+    while (claims_have_leftovers() && loop_now_ms() < end_ms) {
+        loop_iterate(STOPPING_TURN_MS);
+        coord_client_dispatch(gateway.client);
+    }
+}
+
+static int fail_to_listen(const char *address)
+{
+    return text_fail(EXIT_REFUSED, "gateway: cannot listen on %s: %s", address, strerror(errno));
+}
+
 int main(int argc, char **argv)
 {
-    uint64_t deadline_ms;
-    if (argc != 7 || !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX)
+    uint64_t deadline_ms, claims_max;
+    if (argc != 9 || !units_parse_u64(argv[7], &claims_max) ||
+        !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX)
         return text_fail(EXIT_USAGE, "start the gateway with 'coordctl gateway'");
     ending_prepare();
     gateway.deadline_ms = (int64_t)deadline_ms;
+    gateway.claims_max = (size_t)claims_max;
     const struct access_options options = {.token_file = argv[3][0] != '\0' ? argv[3] : NULL,
                                            .no_token = strcmp(argv[4], "no-token") == 0,
                                            .trust_loopback = strcmp(argv[4], "loopback") == 0,
@@ -112,18 +168,26 @@ int main(int argc, char **argv)
     struct problem why;
     if (!listener_parse(&listener, argv[1], &why) || !access_configure(&listener, &options, &why))
         return text_fail(EXIT_USAGE, "gateway: %s", why.text);
+    if (argv[8][0] != '\0' && !state_file_open(argv[8], &why))
+        return text_fail(EXIT_REFUSED, "gateway: --state-dir: %s", why.text);
     coord_error error = coord_client_open_loop(NULL, NULL, &gateway.client);
     if (error == COORD_OK)
         error = calls_open();
     if (error != COORD_OK)
         return text_fail(error == COORD_ERR_INVALID ? EXIT_USAGE : EXIT_REFUSED, "gateway: %s",
                          coord_error_detail());
-    if (!start_loop() || !listener_open(&listener) || !server_start(listener.fd))
-        return text_fail(EXIT_REFUSED, "gateway: cannot listen on %s: %s", argv[1],
-                         strerror(errno));
+    if (!start_loop() || !listener_open(&listener))
+        return fail_to_listen(argv[1]);
+    resume();
+    if (!server_start(listener.fd))
+        return fail_to_listen(argv[1]);
     listener_announce(&listener, strcmp(argv[6], "json") == 0);
     while (signals_count == 0)
         turn(REPORT_MS);
+    if (state_file_is_kept() && !is_interrupted) {
+        hand_over(&listener);
+        return 0;
+    }
     drain();
     listener_remove(&listener);
     return 0;

@@ -1,7 +1,9 @@
 /* server.c - receives requests from libmicrohttpd, applies the bounds, and calls the handlers. A
  * connection is suspended while its request waits. */
 #define _GNU_SOURCE
+#include <poll.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 #include "libcoord/base/units_parse.h"
 #include "tools/gateway/gateway.h"
@@ -30,19 +32,36 @@ static void serve_openapi(struct exchange *x)
         answer_bytes(x, MHD_HTTP_OK, "application/json", slice_of_string(openapi_text));
 }
 
+static bool would_wait(const struct request *q)
+{
+    return q->operation == OP_CLAIM ? !q->try_once : q->wait_ms > 0;
+}
+
+/* Waiters fill the bound only for further waiters. A lock that is free is still granted. */
+static void find_room_for_claim(struct exchange *x)
+{
+    struct problem why;
+    problem_set(&why, "the gateway has %zu claims; see --max-claims", gateway.claims_max);
+    x->lacks_place = would_wait(&x->request) && gateway.claims_count >= gateway.claims_max;
+    if (gateway.claims_count - gateway.waiters_count >= gateway.claims_max)
+        answer_error(x, COORD_ERR_THROTTLED, why.text);
+}
+
 /* Answers the exchange if it returns false. */
 static bool has_room(struct exchange *x)
 {
     enum operation operation = x->request.operation;
     bool claims = operation == OP_CLAIM || operation == OP_KEEP;
     bool watches = !claims && x->request.wait_ms > 0;
-    if ((claims || watches) && gateway.is_stopping)
+    /* A client repeats a wait by itself, but not a try. */
+    bool is_last_try = gateway.is_handing_over && operation == OP_CLAIM && x->request.try_once;
+    if ((claims || watches) && gateway.is_stopping && !is_last_try)
         answer_error(x, COORD_ERR_UNAVAILABLE, "the gateway is stopping");
-    else if (claims && gateway.claims_count >= CLAIMS_MAX)
-        answer_error(x, COORD_ERR_THROTTLED, "the gateway has 1000 claims");
+    else if (claims)
+        find_room_for_claim(x);
     else if (watches && gateway.watchers_count >= WATCHERS_MAX)
         answer_error(x, COORD_ERR_THROTTLED, "wait_ms: the gateway has 1000 waiting GETs");
-    else if (!claims && !watches && gateway.calls_count >= CALLS_MAX)
+    else if (!watches && gateway.calls_count >= CALLS_MAX)
         answer_error(x, COORD_ERR_THROTTLED, "1000 requests wait for the cell");
     return x->status == 0;
 }
@@ -173,6 +192,17 @@ void server_run(void)
 {
     has_resumed = false;
     (void)MHD_run(httpd);
+}
+
+/* A connection that is reset in the backlog would leave open whether its write was applied. */
+void server_stop_listening(void)
+{
+    struct pollfd backlog = {.fd = MHD_get_daemon_info(httpd, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd,
+                             .events = POLLIN};
+    for (unsigned i = 0; i < connections_max() && poll(&backlog, 1, 0) > 0; i++)
+        server_run();
+    CHECK(MHD_quiesce_daemon(httpd) == backlog.fd);
+    close(backlog.fd);
 }
 
 int64_t server_wait_ms(int64_t max_ms)

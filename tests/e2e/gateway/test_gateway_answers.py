@@ -222,7 +222,10 @@ class Deployments(unittest.TestCase):
         own, port, probe = self.enterContext(cell.Cell(1)), cell.free_ports(1), sidecar["startupProbe"]["httpGet"]
         pathlib.Path(own.top, "token").write_text("secret")
         command = shlex.join(sidecar["command"][1:] + sidecar["args"]).replace(f":{probe['port']}", f":{port}")
-        with own.begin(*shlex.split(command.replace(sidecar["volumeMounts"][0]["mountPath"], own.top))) as gateway:
+        self.assertIn("--state-dir " + sidecar["volumeMounts"][1]["mountPath"], command)
+        for mount in sidecar["volumeMounts"]:
+            command = command.replace(mount["mountPath"], own.top)
+        with own.begin(*shlex.split(command)) as gateway:
             gateway.line()
             cell.until(lambda: self.status(port, probe["path"]) == 200, 20, "the probe succeeds")
             self.assertEqual(self.status(port, "/v1/children/"), 401)

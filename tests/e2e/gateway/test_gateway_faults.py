@@ -246,6 +246,22 @@ class Bounds(unittest.TestCase):
         self.g.release(self.held).expect(204)
         cell.until(lambda: self.g.claim("/more").status != 429, 10, "there is room")
 
+    def test_waiters_leave_room_for_free_locks(self):
+        with gateways.Gateway(self.cell, "--no-token", "--max-claims", "3") as g:
+            kept = g.send("POST", "/v1/kept", {"path": "/held", "keep_ms": 1000, "wait_ms": 50000})
+            self.addCleanup(kept.link.close)
+            cell.until(lambda: g.ask("GET", "/v1/holders/held")["waiters"], 10, "the kept lock waits")
+            waiters = [g.claim("/held").expect(202) for _ in range(2)]
+            self.assertIn("no room for a waiter", g.claim("/held").expect(429)["text"])
+            g.ask("POST", "/v1/kept", {"path": "/held", "keep_ms": 1000, "wait_ms": 50000}).expect(429)
+            g.claim("/held", **{"try": True}).expect(409)
+            holders = [cell.until(lambda path=path: (claim := g.claim(path, value="me")).status == 200 and claim, 10, "there is room")
+                       for path in ("/a", "/b", "/c")]
+            self.assertIn("3 claims", g.claim("/d").expect(429)["text"])
+            for claim in holders + waiters:
+                g.release(claim).expect(204)
+            cell.until(lambda: g.claim("/held").status == 202, 10, "there is room for a waiter")
+
     def test_watchers(self):
         waiting = list(self.overfill(1000, "GET", "/v1/nodes/a?wait_ms=50000", If_None_Match='"0"'))
         waiting.pop().link.close()

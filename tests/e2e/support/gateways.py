@@ -5,6 +5,7 @@ import http.client
 import json
 import pathlib
 import re
+import tempfile
 import time
 import unittest
 from typing import Any
@@ -126,13 +127,22 @@ class Gateway(Client):
     def start(self) -> None:
         self.running = self._stack.enter_context(
             self.cell.begin("gateway", "--listen", f"127.0.0.1:{self.port}", *self.options))
-        self.process = self.running.process
+        self.process, self._is_started = self.running.process, True
         assert self.running.line() == self.url
 
     def kill(self) -> None:
+        if not self._is_started:
+            return
+        self._is_started = False
         status, said = self.process.poll(), self.running.complained()
         self._stack.close()
         assert status in (None, 0, -9), f"the gateway ended with {status}: {said}"
+
+    def stop(self, how: int) -> None:
+        """Sends the signal, and waits for the end."""
+        self.process.send_signal(how)
+        self.running.wait()
+        self.kill()
 
     def __enter__(self) -> "Gateway":
         self.start()
@@ -141,6 +151,15 @@ class Gateway(Client):
 
     def __exit__(self, *_: object) -> None:
         self.kill()
+
+
+class Resuming(Gateway):
+    """A gateway with --state-dir."""
+
+    def __init__(self, own: cell.Cell, *options: str) -> None:
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir=own.top), "state")
+        self.file = self.folder / "gateway-claims"
+        super().__init__(own, "--no-token", "--state-dir", str(self.folder), *options)
 
 
 class Case(unittest.TestCase):
