@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -42,10 +43,13 @@ type Cell struct {
 	transport *http.Transport
 	broken    *Error // why no call can succeed, or nil
 
-	background sync.WaitGroup
+	contact atomic.Int32 // see neverReached
 
-	mu    sync.Mutex
-	lines map[lineKey]*line
+	mu         sync.Mutex
+	lines      map[lineKey]*line
+	standing   map[*standing]struct{}
+	tasksCount int       // of claims, from their start until they have ended
+	idle       sync.Cond // tasksCount has fallen to 0
 }
 
 // A CellOption configures [New].
@@ -78,6 +82,7 @@ func New(address string, options ...CellOption) *Cell {
 	c := &Cell{
 		address:   address,
 		lines:     map[lineKey]*line{},
+		standing:  map[*standing]struct{}{},
 		tokenFile: os.Getenv("COORD_GATEWAY_TOKEN_FILE"),
 		// The number of connections has no limit, so a renewal never waits for one.
 		transport: &http.Transport{
@@ -87,6 +92,7 @@ func New(address string, options ...CellOption) *Cell {
 			DisableCompression:  true,
 		},
 	}
+	c.idle.L = &c.mu
 	for _, option := range options {
 		option(c)
 	}
@@ -94,13 +100,6 @@ func New(address string, options ...CellOption) *Cell {
 		c.broken = c.readToken()
 	}
 	return c
-}
-
-// Close waits for the clean-up of abandoned locks, and closes all connections.
-// Call it after all other calls have returned.
-func (c *Cell) Close() {
-	c.background.Wait()
-	c.transport.CloseIdleConnections()
 }
 
 func (c *Cell) parseAddress() *Error {
@@ -144,15 +143,6 @@ func (c *Cell) reportRetry(err error) {
 	}
 }
 
-// spawn runs f in a goroutine that Close waits for.
-func (c *Cell) spawn(f func()) {
-	c.background.Add(1)
-	go func() {
-		defer c.background.Done()
-		f()
-	}()
-}
-
 type request struct {
 	method, target string
 	header         http.Header // may be nil
@@ -161,9 +151,10 @@ type request struct {
 }
 
 type response struct {
-	status int
-	etag   string
-	body   []byte
+	status  int
+	etag    string
+	body    []byte
+	resumes bool
 }
 
 // send makes one request, and returns its answer whatever the status.
@@ -196,7 +187,7 @@ func (c *Cell) send(ctx context.Context, r request) (response, *Error) {
 	if err != nil {
 		return response{}, &Error{Code: ErrUnreachable, Text: "no answer from the gateway at " + c.address, Err: err}
 	}
-	return response{res.StatusCode, res.Header.Get("ETag"), body}, nil
+	return response{res.StatusCode, res.Header.Get("ETag"), body, res.Header.Get("Coord-Resumes") == "true"}, nil
 }
 
 // refusal returns the error that an unexpected answer stands for.
@@ -206,6 +197,7 @@ func (c *Cell) refusal(r response) *Error {
 		return &Error{Code: ErrUnreachable,
 			Text: fmt.Sprintf("the answer from %s is not a Coord gateway's (HTTP status %d)", c.address, r.status)}
 	}
+	c.heard(r)
 	if r.status == http.StatusUnauthorized {
 		body.Text = "the gateway refuses the token; set COORD_GATEWAY_TOKEN_FILE to a copy of its --token-file"
 	}

@@ -48,10 +48,11 @@ type claim struct {
 	ending chan struct{} // closed by end
 }
 
-// newClaim calls settle when the claim is granted or has failed.
+// newClaim calls settle when the claim is granted or has failed. c.mu is held.
 func (c *Cell) newClaim(t *terms, settle func(*claim)) *claim {
 	cl := &claim{cell: c, terms: t, created: make(chan struct{}), ending: make(chan struct{})}
-	c.spawn(func() { cl.run(settle) })
+	c.beginTask()
+	go cl.run(settle)
 	return cl
 }
 
@@ -65,6 +66,7 @@ func (cl *claim) ask(r request) (answer, *Error) {
 	if json.Unmarshal(res.body, &a) != nil || a.ID == "" || a.State == "" {
 		return answer{}, cl.cell.refusal(res)
 	}
+	cl.cell.heard(res)
 	if a.State == stateLost && a.Reason == "" {
 		a.Reason, a.Text = Unknown, "the gateway gives no reason"
 	}
@@ -136,8 +138,16 @@ func (cl *claim) renew(seen string) (answer, *Error) {
 			return a, err
 		}
 		cl.cell.reportRetry(err.about(cl.terms.path))
-		pause(pauses.next(cl.terms.ttl/10), cl.ending)
+		pause(pauses.next(cl.pauseLimit(cl.terms.ttl/10)), cl.ending)
 	}
+}
+
+// pauseLimit is short if the gateway comes back with the claim.
+func (cl *claim) pauseLimit(usual time.Duration) time.Duration {
+	if cl.cell.resumes() {
+		return shorter(usual, restartPause)
+	}
+	return usual
 }
 
 func (cl *claim) target() string { return "/v1/locks/" + url.PathEscape(cl.id) }
@@ -146,16 +156,17 @@ func (cl *claim) target() string { return "/v1/locks/" + url.PathEscape(cl.id) }
 func (cl *claim) end(wait time.Duration) {
 	close(cl.ending)
 	done := make(chan struct{})
-	cl.cell.spawn(func() {
+	go func() {
+		defer cl.cell.endTask()
 		defer close(done)
 		if <-cl.created; cl.id != "" {
 			cl.release()
 		}
-	})
+	}()
 	pause(wait, done)
 }
 
-// release gives up when the claim has expired anyway, or its gateway is gone.
+// release gives up when the claim has expired anyway, or is gone with its gateway.
 func (cl *claim) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), cl.terms.ttl)
 	defer cancel()
@@ -168,7 +179,7 @@ func (cl *claim) release() {
 			err = cl.cell.refusal(res)
 		}
 		cl.cell.reportRetry(err.about(cl.terms.path))
-		if err.unsent() || !err.temporary() || !pause(pauses.next(maxPause), ctx.Done()) {
+		if err.unsent() && !cl.cell.resumes() || !err.temporary() || !pause(pauses.next(cl.pauseLimit(maxPause)), ctx.Done()) {
 			return
 		}
 	}

@@ -17,8 +17,10 @@
 //
 // # Retries
 //
-// A call whose first request does not reach the gateway fails at once. After
-// that, calls that wait for a lock or watch a node outlast restarts of the
-// gateway and the cell, until their context ends. Single reads and writes are
-// not repeated.
+// A call fails at once if the client has never reached its gateway. After that,
+// a call with a deadline or [MaxWait] waits through a restart of the gateway.
+// If the gateway runs with --state-dir, holders keep their locks, and other
+// calls wait up to 10 s. A wait for a lock or a watch that has been answered
+// once outlasts every outage, until its context ends. A write that may have
+// reached the gateway is not repeated.
 package coord

@@ -16,6 +16,7 @@ const (
 	ErrTimeout       Code = "TIMEOUT"         // the time of MaxWait has passed, or the cell was too slow
 	ErrLost          Code = "LOST"            // the lock was lost during the work; see LostError
 	ErrReleased      Code = "RELEASED"        // the work has returned, so its grant has ended; see Grant.Err
+	ErrClosed        Code = "CLOSED"          // Close has ended the campaign or watch
 	ErrNoNode        Code = "NO_NODE"         // the node does not exist
 	ErrNoLeader      Code = "NOT_HELD"        // nobody leads the election
 	ErrNodeExists    Code = "NODE_EXISTS"     // the condition IfAbsent does not hold

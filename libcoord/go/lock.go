@@ -60,7 +60,7 @@ func (c *Cell) WithLock(ctx context.Context, path string, work func(context.Cont
 	if invalid != nil {
 		return invalid.about(path)
 	}
-	cl, err := c.acquire(ctx, t, &retrier{})
+	cl, err := c.acquire(ctx, t, newRetrier())
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,8 @@ func (c *Cell) WithLock(ctx context.Context, path string, work func(context.Cont
 //
 // The context of work ends as in [Cell.WithLock]. After a loss, Lead waits for
 // work to return and campaigns again. If work returns without a loss, Lead
-// resigns and returns the same error. It also returns when ctx ends.
+// resigns and returns the same error. It also returns when ctx ends, and at
+// [Cell.Close].
 func (c *Cell) Lead(ctx context.Context, path, value string, work func(context.Context, Grant) error, options ...LockOption) error {
 	t, wrong := newTerms(path, map[string]any{"value": value}, options)
 	if !utf8.ValidString(value) {
@@ -82,8 +83,12 @@ func (c *Cell) Lead(ctx context.Context, path, value string, work func(context.C
 	if wrong != nil {
 		return wrong.about(path)
 	}
-	for retries := (retrier{}); ; {
-		cl, err := c.acquire(ctx, t, &retries)
+	return c.untilClose(ctx, path, func(ctx context.Context) error { return c.campaign(ctx, t, work) })
+}
+
+func (c *Cell) campaign(ctx context.Context, t *terms, work func(context.Context, Grant) error) error {
+	for retries := newRetrier(); ; {
+		cl, err := c.acquire(ctx, t, retries)
 		if err != nil {
 			return err
 		}
@@ -113,7 +118,11 @@ func (c *Cell) acquire(ctx context.Context, t *terms, retries *retrier) (*claim,
 			return cl, nil
 		}
 		cl.end(giveUpWait)
-		if t.try || !retries.again(waiting, c, t.path, cl.failure) {
+		again := retries.again
+		if t.try {
+			again = retries.againOnce
+		}
+		if !again(waiting, c, t.path, cl.failure) {
 			return nil, cl.failure.about(t.path)
 		}
 	}

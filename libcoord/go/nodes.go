@@ -91,9 +91,15 @@ func (c *Cell) write(ctx context.Context, path string, r request, conditions []C
 	for _, condition := range conditions {
 		condition(&r)
 	}
+	restart := newRestart()
 	res, err := c.send(ctx, r)
+	for err != nil && err.unsent() && restart.await(ctx, c, path, err) && ctx.Err() == nil {
+		res, err = c.send(ctx, r)
+	}
+	isUnsent := err != nil && err.unsent()
 	if err == nil && (res.status == http.StatusNoContent && r.method == http.MethodDelete ||
 		res.status == http.StatusOK && generationOf(res) != 0) {
+		c.heard(res)
 		return res, nil
 	}
 	if err == nil {
@@ -103,7 +109,7 @@ func (c *Cell) write(ctx context.Context, path string, r request, conditions []C
 		err.Err = ctx.Err()
 	}
 	// A proxy's 5xx leaves open whether it has passed the request on.
-	if err.Code == ErrUnreachable && !err.unsent() && (res.status == 0 || res.status >= 500) {
+	if err.Code == ErrUnreachable && !isUnsent && (res.status == 0 || res.status >= 500) {
 		err.Code = ErrMaybeApplied
 	}
 	return response{}, err.about(path)

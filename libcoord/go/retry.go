@@ -22,22 +22,35 @@ func (b *backoff) next(limit time.Duration) time.Duration {
 // A retrier decides whether a waiting call goes on after a failure.
 type retrier struct {
 	backoff
+	restart restart
 	reached bool   // the gateway has answered this call, so its address is right
 	trouble *Error // the latest failure, or nil
 }
+
+func newRetrier() *retrier { return &retrier{restart: newRestart()} }
 
 func (r *retrier) succeeded() { *r = retrier{reached: true} }
 
 // again pauses, and reports whether to try again. ctx may have ended by then.
 func (r *retrier) again(ctx context.Context, c *Cell, path string, err *Error) bool {
 	r.reached = r.reached || err.Code != ErrUnreachable
-	if !r.reached || !err.temporary() {
+	r.trouble = err
+	if !r.reached {
+		return r.restart.await(ctx, c, path, err) || ctx.Err() != nil
+	}
+	if !err.temporary() {
 		return false
 	}
-	r.trouble = err
 	c.reportRetry(err.about(path))
 	pause(r.next(maxPause), ctx.Done())
 	return true
+}
+
+// againOnce is again for a try, which waits only for a restart. It would find
+// the lock held by its own first request, unless the new gateway has ended that.
+func (r *retrier) againOnce(ctx context.Context, c *Cell, path string, err *Error) bool {
+	r.trouble = err
+	return (err.unsent() || c.resumes()) && r.restart.await(ctx, c, path, err)
 }
 
 // pause reports whether d has passed before end was closed.

@@ -15,7 +15,7 @@ const watchWait = 20 * time.Second
 // Watch calls f with the node at path, and again after each change. The node
 // is nil while it is missing. Watch may skip versions, but never the latest,
 // and it outlasts restarts of the gateway and the cell. It returns when ctx
-// ends, when f returns an error, or when the cell refuses the watch.
+// ends, when f returns an error, when the cell refuses the watch, or at [Cell.Close].
 func (c *Cell) Watch(ctx context.Context, path string, f func(*Node) error) error {
 	return nodes.watch(ctx, c, path, f)
 }
@@ -93,11 +93,14 @@ func (v view[T]) read(ctx context.Context, c *Cell, path, known string) (*T, str
 	case err != nil:
 		return nil, "", err
 	case res.status == http.StatusNotModified && known != "":
+		c.heard(res)
 		return nil, known, nil
 	case res.status == http.StatusNotFound && res.etag == `"0"`:
+		c.heard(res)
 		return nil, res.etag, nil
 	case res.status == http.StatusOK && generationOf(res) != 0:
 		if value, err := v.decode(res); err == nil {
+			c.heard(res)
 			return &value, res.etag, nil
 		}
 	}
@@ -106,7 +109,15 @@ func (v view[T]) read(ctx context.Context, c *Cell, path, known string) (*T, str
 
 func (v view[T]) get(ctx context.Context, c *Cell, path string) (T, error) {
 	var none T
-	switch value, _, err := v.read(ctx, c, path, ""); {
+	restart := newRestart()
+	value, _, err := v.read(ctx, c, path, "")
+	for err != nil && restart.await(ctx, c, path, err) {
+		value, _, err = v.read(ctx, c, path, "")
+	}
+	switch {
+	case err != nil && ctx.Err() != nil && restart.last != 0:
+		err.Err = ctx.Err() // the time has passed without a gateway
+		return none, err.about(path)
 	case err != nil && ctx.Err() != nil:
 		return none, ctx.Err()
 	case err != nil:
@@ -119,7 +130,11 @@ func (v view[T]) get(ctx context.Context, c *Cell, path string) (T, error) {
 }
 
 func (v view[T]) watch(ctx context.Context, c *Cell, path string, f func(*T) error) error {
-	var retries retrier
+	return c.untilClose(ctx, path, func(ctx context.Context) error { return v.follow(ctx, c, path, f) })
+}
+
+func (v view[T]) follow(ctx context.Context, c *Cell, path string, f func(*T) error) error {
+	retries := newRetrier()
 	for known := ""; ; {
 		value, tag, err := v.read(ctx, c, path, known)
 		if ctx.Err() != nil {

@@ -100,9 +100,10 @@ export interface PutOptions extends DeleteOptions {
 /**
  * A client of one gateway. One is enough for a program.
  *
- * A call whose first request does not reach the gateway rejects at once. After that, calls that
- * wait for a lock or watch a node outlast restarts of the gateway and the cell. Single reads and
- * writes are not repeated.
+ * A call rejects at once if the client has never reached its gateway. After that, a call with a
+ * `timeout` waits through a restart of the gateway. If the gateway runs with `--state-dir`, holders
+ * keep their locks, and other calls wait up to 10 s. A wait for a lock or a watch that has been
+ * answered once outlasts every outage. A write that may have reached the gateway is not repeated.
  */
 export class Cell {
   /** Does not connect. Throws a {@link CoordError} for an invalid address or token file. */
@@ -148,8 +149,10 @@ export class Cell {
   watchLeader(path: string, options?: Abortable): AsyncGenerator<Leader | null, void>;
 
   /**
-   * Waits for the clean-up of abandoned locks, and closes all connections. Call it after all other
-   * calls have ended. A program can also exit without it.
+   * Ends the campaigns and watches that are running. A watch's loop ends, a leader's signal aborts,
+   * and `lead` rejects with `CLOSED` unless its work still returns a result. It then waits up to 3 s
+   * for the leaders to resign, waits for the clean-up of abandoned locks, and closes all connections.
+   * Call it after all other calls have ended. A program can also exit without it.
    */
   close(): Promise<void>;
 }
@@ -160,6 +163,7 @@ export type ErrorCode =
   | "TIMEOUT"
   | "LOST"
   | "RELEASED"
+  | "CLOSED"
   | "NO_NODE"
   | "NODE_EXISTS"
   | "BAD_GENERATION"

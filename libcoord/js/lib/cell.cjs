@@ -1,16 +1,18 @@
 "use strict";
 
 const { termsOf } = require("./claim.cjs");
-const { CoordError } = require("./errors.cjs");
+const { CoordError, isUnsent } = require("./errors.cjs");
 const { Gateway, checkText, findEndpoint } = require("./gateway.cjs");
 const { Line } = require("./line.cjs");
 const { CHILDREN, LEADER, NODE, read, watch, write } = require("./nodes.cjs");
 const renewer = require("./renewer.cjs");
 const { Retrier, wait } = require("./retry.cjs");
+const { Standing } = require("./standing.cjs");
 
 /**
  * @import * as api from "../index.cjs"
  * @import { Claim, Terms } from "./claim.cjs"
+ * @import { View } from "./nodes.cjs"
  */
 
 // A caller waits so long for the end of its claim, which then goes on in the background.
@@ -41,6 +43,8 @@ class Cell {
   #endings = new Set();
   /** @type {Map<unknown, Line>} */
   #lines = new Map();
+  /** @type {Map<Standing, Promise<unknown> | undefined>} a campaign has its promise */
+  #standing = new Map();
 
   /** @param {api.CellOptions} [options] */
   constructor(options = {}) {
@@ -60,7 +64,8 @@ class Cell {
    */
   async withLock(path, optionsOrWork, lastArgument) {
     const [options, work] = splitArguments(optionsOrWork, lastArgument);
-    const outcome = await this.#hold(termsOf(path, options), new Retrier(this.#report), work);
+    const terms = termsOf(path, options);
+    const outcome = await this.#hold(terms, this.#retrier(terms), work);
     if ("lost" in outcome) throw outcome.lost;
     return outcome.value;
   }
@@ -76,7 +81,26 @@ class Cell {
     checkText("value", value);
     const [options, work] = splitArguments(optionsOrWork, lastArgument);
     const terms = termsOf(path, options, value);
-    for (const retries = new Retrier(this.#report); ; ) {
+    const call = new Standing(terms.signal);
+    const campaign = this.#campaign({ ...terms, signal: call.signal }, work);
+    this.#standing.set(call, campaign);
+    try {
+      return await campaign;
+    } catch (error) {
+      throw call.isClosing(error) ? call.closed : error;
+    } finally {
+      call.end();
+      this.#standing.delete(call);
+    }
+  }
+
+  /**
+   * @template T
+   * @param {Terms} terms
+   * @param {api.Work<T>} work
+   */
+  async #campaign(terms, work) {
+    for (const retries = this.#retrier(terms); ; ) {
       const outcome = await this.#hold(terms, retries, work);
       if ("value" in outcome) return outcome.value;
       this.#report(outcome.lost);
@@ -88,7 +112,7 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   async leader(path, { signal } = {}) {
-    return (await read(this.#gateway, LEADER, path, signal)).value;
+    return this.#read(LEADER, path, signal);
   }
 
   /**
@@ -96,7 +120,7 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   async get(path, { signal } = {}) {
-    return (await read(this.#gateway, NODE, path, signal)).value;
+    return this.#read(NODE, path, signal);
   }
 
   /**
@@ -104,7 +128,7 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   async children(path, { signal } = {}) {
-    return (await read(this.#gateway, CHILDREN, path, signal)).value;
+    return this.#read(CHILDREN, path, signal);
   }
 
   /**
@@ -113,7 +137,7 @@ class Cell {
    * @param {api.PutOptions} [options]
    */
   put(path, content, options = {}) {
-    return write(this.#gateway, path, { method: "PUT", body: content }, options);
+    return this.#write(path, { method: "PUT", body: content }, options);
   }
 
   /**
@@ -121,7 +145,7 @@ class Cell {
    * @param {api.DeleteOptions} [options]
    */
   async delete(path, options = {}) {
-    await write(this.#gateway, path, { method: "DELETE" }, options);
+    await this.#write(path, { method: "DELETE" }, options);
   }
 
   /**
@@ -129,7 +153,7 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   watch(path, { signal } = {}) {
-    return watch(this.#gateway, NODE, path, signal, this.#report);
+    return this.#watch(NODE, path, signal);
   }
 
   /**
@@ -137,7 +161,7 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   watchChildren(path, { signal } = {}) {
-    return watch(this.#gateway, CHILDREN, path, signal, this.#report);
+    return this.#watch(CHILDREN, path, signal);
   }
 
   /**
@@ -145,7 +169,53 @@ class Cell {
    * @param {api.Abortable} [options]
    */
   watchLeader(path, { signal } = {}) {
-    return watch(this.#gateway, LEADER, path, signal, this.#report);
+    return this.#watch(LEADER, path, signal);
+  }
+
+  /** @param {Terms} [terms] of a lock */
+  #retrier(terms) {
+    return new Retrier(this.#gateway, this.#report, Number.isFinite(terms?.timeout));
+  }
+
+  /**
+   * @template T
+   * @param {View<T>} view
+   * @param {string} path
+   * @param {AbortSignal} [signal]
+   */
+  async #read(view, path, signal) {
+    const request = () => read(this.#gateway, view, path, signal);
+    return (await this.#retrier().outlastRestart(request, signal)).value;
+  }
+
+  /**
+   * @param {string} path
+   * @param {Parameters<typeof write>[2]} request
+   * @param {api.PutOptions} options
+   */
+  async #write(path, request, options) {
+    const attempt = () => write(this.#gateway, path, request, options);
+    return this.#retrier().outlastRestart(attempt, options.signal, isUnsent);
+  }
+
+  /**
+   * @template T
+   * @param {View<T>} view
+   * @param {string} path
+   * @param {AbortSignal} [signal]
+   * @returns {AsyncGenerator<T, void>}
+   */
+  async *#watch(view, path, signal) {
+    const call = new Standing(signal);
+    this.#standing.set(call, undefined);
+    try {
+      yield* watch(this.#gateway, view, path, call.signal, this.#report);
+    } catch (error) {
+      if (!call.isClosing(error)) throw error;
+    } finally {
+      call.end();
+      this.#standing.delete(call);
+    }
   }
 
   /**
@@ -182,8 +252,10 @@ class Cell {
       }
       await this.#end(claim, GIVE_UP_WAIT);
       if (!failure) break;
-      if (terms.once) throw failure;
-      await wait({ timeout: Math.min(retries.pauseAfter(failure), left()), signal });
+      // A try would find the lock held by its own first request, unless the new gateway has ended that.
+      if (terms.once && !isUnsent(failure) && !this.#gateway.resumes) throw failure;
+      const pause = terms.once ? retries.pauseForRestart(failure) : retries.pauseAfter(failure);
+      await wait({ timeout: Math.min(pause, left()), signal });
     }
     signal?.throwIfAborted();
     const trouble = retries.trouble ? ` (${retries.trouble.message})` : "";
@@ -225,6 +297,9 @@ class Cell {
   }
 
   async close() {
+    for (const call of this.#standing.keys()) call.close();
+    // The wait has a limit, because a leader's own work may be the caller.
+    await wait({ promise: Promise.allSettled(this.#standing.values()), timeout: RELEASE_WAIT });
     await Promise.all(this.#endings);
     this.#gateway.close();
   }

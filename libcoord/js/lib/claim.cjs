@@ -5,7 +5,7 @@ const { checkPath } = require("./gateway.cjs");
 const { Lease, remaining } = require("./lease.cjs");
 const { ask, renew, targetOf } = require("./renewal.cjs");
 const renewer = require("./renewer.cjs");
-const { Backoff, wait } = require("./retry.cjs");
+const { Backoff, pauseLimit, wait } = require("./retry.cjs");
 
 /**
  * @import { LockOptions, Work } from "../index.cjs"
@@ -145,7 +145,7 @@ class Claim {
       if (!lease.lost) timer = setTimeout(tick, lease.interval);
     };
     const forward = () => stop.abort(signal?.reason);
-    renewer.start(this.#gateway.endpoint, { id: granted.id, path, ttl }, lease, this.#report);
+    renewer.start(this.#gateway.knowledge, { id: granted.id, path, ttl }, lease, this.#report);
     let timer = setTimeout(tick, lease.interval);
     signal?.addEventListener("abort", forward);
     if (signal?.aborted) forward();
@@ -185,7 +185,7 @@ class Claim {
     return outcome;
   }
 
-  /** Releases the lock or leaves its queue. It gives up when the claim has expired anyway, or its gateway is gone. */
+  /** Releases the lock or leaves its queue. It gives up when the claim has expired anyway, or is gone with its gateway. */
   async end() {
     this.#ended = true;
     this.#ending?.abort();
@@ -198,15 +198,16 @@ class Claim {
           method: "DELETE",
           target: targetOf(first.id),
           timeout: DELETE_TIMEOUT,
+          isUrgent: true,
         });
         if (response.status === 204 || response.status === 410) return;
         throw this.#gateway.refusal(this.#terms.path, response);
       } catch (error) {
         const failure = asFailure(error);
         this.#report(failure);
-        if (isUnsent(failure) || !isTemporary(failure)) return;
+        if ((isUnsent(failure) && !this.#gateway.resumes) || !isTemporary(failure)) return;
       }
-      await wait({ timeout: pauses.next() });
+      await wait({ timeout: pauses.next(pauseLimit(this.#gateway)) });
     }
   }
 }

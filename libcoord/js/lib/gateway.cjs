@@ -5,6 +5,7 @@ const http = require("node:http");
 const https = require("node:https");
 const { urlToHttpOptions } = require("node:url");
 
+const { Addresses } = require("./addresses.cjs");
 const { CoordError } = require("./errors.cjs");
 
 const DEFAULT_ADDRESS = "http://127.0.0.1:7470";
@@ -25,8 +26,11 @@ const MAX_ANSWER_BYTES = 32 << 20; // above the largest listing
  * @property {Record<string, string>} [headers]
  * @property {string | Uint8Array} [body]
  * @property {AbortSignal} [signal]
+ * @property {boolean} [isUrgent] it waits for no lookup of the gateway's name
  *
- * @typedef {{ status: number, etag: string, body: Buffer }} Response
+ * @typedef {{ status: number, etag: string, body: Buffer, resumes: boolean }} Response
+ *
+ * @typedef {Gateway["knowledge"]} Knowledge
  */
 
 /** @param {string} address */
@@ -115,12 +119,36 @@ function parse(response) {
 class Gateway {
   #protocol;
   #agent;
+  #addresses;
+  /** Whether a gateway has ever answered. */
+  reached = false;
+  /** Whether its latest answer said that it runs with --state-dir. */
+  resumes;
 
-  /** @param {Endpoint} endpoint */
-  constructor(endpoint) {
+  /**
+   * @param {Endpoint} endpoint
+   * @param {import("node:dns").LookupAddress[]} [addresses]
+   */
+  constructor(endpoint, addresses = [], resumes = false) {
+    this.#addresses = new Addresses(addresses);
+    this.resumes = resumes;
     this.endpoint = endpoint;
     this.#protocol = endpoint.where.protocol === "https:" ? https : http;
     this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT });
+  }
+
+  /** Plain data, from which another thread makes its own Gateway. */
+  get knowledge() {
+    return { endpoint: this.endpoint, addresses: this.#addresses.known, resumes: this.resumes };
+  }
+
+  /**
+   * Notes an answer that is a gateway's.
+   * @param {Response} response
+   */
+  heard(response) {
+    this.reached = true;
+    this.resumes = response.resumes;
   }
 
   /**
@@ -128,7 +156,7 @@ class Gateway {
    * @param {Request} request
    * @returns {Promise<Response>}
    */
-  send({ method, target, timeout, headers, body, signal }) {
+  send({ method, target, timeout, headers, body, signal, isUrgent }) {
     const { address, where, prefix } = this.endpoint;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -138,6 +166,7 @@ class Gateway {
         signal,
         path: prefix + target,
         agent: this.#agent,
+        lookup: isUrgent ? this.#addresses.remembered : this.#addresses.fresh,
         headers: { ...this.endpoint.headers, ...headers },
       });
       const timer = setTimeout(() => request.destroy(new Error("timed out")), timeout);
@@ -161,6 +190,7 @@ class Gateway {
             status: response.statusCode ?? 0,
             etag: response.headers.etag ?? "",
             body: Buffer.concat(chunks),
+            resumes: response.headers["coord-resumes"] === "true",
           });
         });
       });
@@ -180,6 +210,7 @@ class Gateway {
         "UNREACHABLE",
         `the answer from ${this.endpoint.address} is not a Coord gateway's (HTTP status ${response.status})`,
       );
+    this.heard(response);
     if (response.status === 401)
       body.text =
         "the gateway refuses the token; set COORD_GATEWAY_TOKEN_FILE to a copy of its --token-file";

@@ -102,11 +102,13 @@ async function read(gateway, view, path, signal, known = "") {
     signal,
   });
   const { status, etag } = response;
-  if (status === 304 && known) return { value: view.missing(), etag: known };
-  if (status === 404 && etag === '"0"') return { value: view.missing(), etag };
-  const value = status === 200 && generationOf(response) ? view.decode(response) : undefined;
+  const isUnchanged = status === 304 && known !== "";
+  let value;
+  if (isUnchanged || (status === 404 && etag === '"0"')) value = view.missing();
+  else if (status === 200 && generationOf(response)) value = view.decode(response);
   if (value === undefined) throw gateway.refusal(path, response);
-  return { value, etag };
+  gateway.heard(response);
+  return { value, etag: isUnchanged ? known : etag };
 }
 
 /**
@@ -119,7 +121,7 @@ async function read(gateway, view, path, signal, known = "") {
  * @returns {AsyncGenerator<T, void>}
  */
 async function* watch(gateway, view, path, signal, report) {
-  const retries = new Retrier(report);
+  const retries = new Retrier(gateway, report);
   for (let known = ""; ; ) {
     let state;
     try {
@@ -155,8 +157,12 @@ async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, s
     const target = NODE.route + encodeURIComponent(path) + fence;
     response = await gateway.send({ ...request, target, headers, signal, timeout: CALL_TIMEOUT });
     const generation = generationOf(response);
-    if (request.method === "PUT" ? response.status === 200 && generation : response.status === 204)
+    if (
+      request.method === "PUT" ? response.status === 200 && generation : response.status === 204
+    ) {
+      gateway.heard(response);
       return generation;
+    }
     throw gateway.refusal(path, response);
   } catch (error) {
     const failure = asFailure(error);

@@ -3,7 +3,7 @@
 const { asFailure } = require("./errors.cjs");
 const { parse } = require("./gateway.cjs");
 const { now } = require("./lease.cjs");
-const { Backoff, wait } = require("./retry.cjs");
+const { Backoff, pauseLimit, wait } = require("./retry.cjs");
 
 /**
  * @import { CoordError } from "./errors.cjs"
@@ -43,6 +43,7 @@ async function ask(gateway, path, request) {
   const body = parse(response);
   if (typeof body?.id !== "string" || typeof body.safe_ms !== "number")
     throw gateway.refusal(path, response);
+  gateway.heard(response);
   const until = { monotonic: sent.monotonic + body.safe_ms, wall: sent.wall + body.safe_ms };
   return {
     reason: "unknown",
@@ -71,11 +72,12 @@ async function renew(gateway, { id, path, ttl }, seen, ending, onFailure) {
         method: "POST",
         target: targetOf(id) + query,
         timeout: ttl / 4,
+        isUrgent: true,
       });
     } catch (error) {
       onFailure(asFailure(error));
     }
-    await wait({ timeout: pauses.next(ttl / 10), signal: ending });
+    await wait({ timeout: pauses.next(pauseLimit(gateway, ttl / 10)), signal: ending });
   }
   return undefined;
 }

@@ -7,7 +7,7 @@ const { Gateway } = require("./gateway.cjs");
 const { renew } = require("./renewal.cjs");
 
 /**
- * @import { Endpoint } from "./gateway.cjs"
+ * @import { Knowledge } from "./gateway.cjs"
  * @import { Renewable } from "./renewal.cjs"
  */
 
@@ -21,12 +21,12 @@ const grants = new Map();
 
 /**
  * Renews until the work has ended, also after a warning.
- * @param {Endpoint} endpoint
+ * @param {Knowledge} knowledge
  * @param {Renewable} claim
  * @param {AbortSignal} ending
  */
-async function keep(endpoint, claim, ending) {
-  const gateway = new Gateway(endpoint);
+async function keep({ endpoint, addresses, resumes }, claim, ending) {
+  const gateway = new Gateway(endpoint, addresses, resumes);
   for (let state = "held"; state !== "lost"; ) {
     const answer = await renew(gateway, claim, state, ending, ({ code, message }) =>
       port.postMessage({ id: claim.id, failure: { code, message } }),
@@ -38,7 +38,7 @@ async function keep(endpoint, claim, ending) {
   gateway.close();
 }
 
-port.on("message", ({ endpoint, claim, stop }) => {
+port.on("message", ({ knowledge, claim, stop }) => {
   if (stop) {
     clearTimeout(grants.get(stop)?.timer);
     grants.get(stop)?.ending?.abort();
@@ -48,7 +48,7 @@ port.on("message", ({ endpoint, claim, stop }) => {
   const timer = setTimeout(() => {
     const ending = new AbortController();
     grants.set(claim.id, { timer, ending });
-    void keep(endpoint, claim, ending.signal);
+    void keep(knowledge, claim, ending.signal);
   }, FIRST_RENEWAL);
   grants.set(claim.id, { timer });
 });

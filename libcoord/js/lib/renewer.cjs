@@ -8,7 +8,7 @@ const { MessageChannel, Worker, receiveMessageOnPort } = require("node:worker_th
 const { CoordError } = require("./errors.cjs");
 
 /**
- * @import { Endpoint } from "./gateway.cjs"
+ * @import { Knowledge } from "./gateway.cjs"
  * @import { Lease } from "./lease.cjs"
  * @import { Answer, Renewable } from "./renewal.cjs"
  */
@@ -51,15 +51,15 @@ function catchUp() {
 }
 
 /**
- * @param {Endpoint} endpoint
+ * @param {Knowledge} knowledge
  * @param {Renewable} claim
  * @param {Lease} lease
  * @param {(error: CoordError) => void} report
  */
-function start(endpoint, claim, lease, report) {
+function start(knowledge, claim, lease, report) {
   prepare();
   grants.set(claim.id, { lease, report });
-  port?.postMessage({ endpoint, claim });
+  port?.postMessage({ knowledge, claim });
 }
 
 /** @param {string} id */

@@ -24,6 +24,13 @@ def content(node):
     return node and base64.b64decode(node["content"])
 
 
+def has_half_closed_connection(port):
+    """Whether a client has not yet closed a connection that the server on this port has closed."""
+    rows = [line.split() for name in ("tcp", "tcp6") if (table := pathlib.Path("/proc/net", name)).exists()
+            for line in table.read_text().splitlines()]
+    return any(row[2].endswith(f":{port:04X}") and row[3] == "08" for row in rows)  # CLOSE_WAIT
+
+
 class Scene(unittest.TestCase):
     """A driver, a proxy, a gateway and a cell. The test itself asks the gateway `g` directly."""
 
@@ -130,6 +137,21 @@ class Rules(Scene):
         state = call.event("state")
         self.assertEqual((state["safe_ms"], bool(state["reason"])), (0, True))
         self.assertEqual(call.order("return").error(), "LOST")
+
+    @cell.full_only
+    def test_1_a_holder_survives_the_pause_that_the_pages_name(self):
+        calls = []
+        for number in range(24):  # their renewals are spread over the period of a KeepAlive
+            calls.append(self.driver.call("lock", f"{self.path}/{number}"))
+            calls[-1].event("granted")
+            cell.stays(lambda: not calls[0].events("warned"), 4 / 24, "the lock is held")
+        for _ in range(5):
+            cell.stays(lambda: not any(call.events("warned") for call in calls), 4.3, "the locks are held")
+            self.driver.signal(signal.SIGSTOP)
+            time.sleep(12 / 5)
+            self.driver.signal(signal.SIGCONT)
+        for call in calls:
+            call.order("return").result()
 
     def test_2_cancelled_work_keeps_its_lock_until_it_ends(self):
         call = self.hold(**SHORT)
@@ -370,6 +392,74 @@ class Features(Scene):
         self.assertIn("ready", [child["name"] for child in self.driver.call("children", "/").result()])
 
 
+class Closing(Scene):
+    def test_closing_ends_campaigns_and_watches(self):
+        leader = self.hold("lead", value="me", **LONG)
+        standby = self.call("lead", value="other", **LONG)
+        watch = self.call("get", watch=True)
+        watch.event("value")
+        self.reach(1, 1)
+        closing = self.call("close")
+        self.assertEqual(standby.error(), "CLOSED")
+        self.assertEqual(watch.error(), None if self.language.name == "js" else "CLOSED")
+        cell.until(lambda: leader.events("cancelled", "warned"), 20, "the leader is told")
+        self.reach(1)
+        leader.order("return").result()
+        closing.result()
+        self.reach(0)
+        self.assertEqual(len(leader.events("granted")), 1)
+
+    def test_closing_leaves_other_locks_and_later_calls_alone(self):
+        call = self.hold(**LONG)
+        closing = self.call("close")
+        cell.stays(lambda: not call.events("cancelled", "warned") and self.parties() == (1, 0), 0.3, "the work goes on")
+        call.order("return").result()
+        closing.result()
+        self.hold("lead", value="me", **LONG).order("return").result()
+
+
+class Restarts(Scene):
+    def connect(self, kind):
+        """The driver reaches the gateway directly, so that it sees a refused connection."""
+        self.g = self.enterContext(kind(self.cell))
+        self.driver = self.start(self.g.url)
+        self.call("put").result()
+
+    def stop(self, how):
+        """Returns when the client has dropped its connections. A write on one of them might have arrived."""
+        self.g.stop(how)
+        cell.until(lambda: not has_half_closed_connection(self.g.port), 20, "the client has closed its connections")
+
+    def test_only_a_call_with_a_time_limit_waits_for_a_plain_gateway(self):
+        self.assertEqual(self.start(f"127.0.0.1:{cell.free_ports(1)}").call("lock", "/a", wait_ms=60000).error(), "UNREACHABLE")
+        self.connect(gateways.Gateway)
+        self.stop(signal.SIGTERM)
+        limited = self.call("lock", wait_ms=60000)
+        for op, fields in ("lock", {}), ("lock", TRY), ("get", {}), ("put", {}):
+            self.assertEqual(self.call(op, **fields).error(), "UNREACHABLE")
+        self.assertEqual(self.call("lock", wait_ms=200).error(), "TIMEOUT")
+        self.g.start()
+        limited.event("granted")
+
+    def test_all_calls_and_a_release_wait_for_a_gateway_that_resumes(self):
+        self.connect(gateways.Resuming)
+        for how in signal.SIGTERM, signal.SIGKILL:
+            staying, leaving = self.hold(**LONG), self.driver.call("lock", self.path + "/left", **LONG)
+            leaving.event("granted")
+            self.stop(how)
+            leaving.order("return")
+            locks = [self.driver.call("lock", self.path + "/left"), self.driver.call("lock", self.path + "/try", **TRY)]
+            others = [self.call("get"), self.call("put", if_held=staying.id), self.call("children", watch=True)]
+            cell.stays(lambda calls=locks + others: not any(call.events("done") for call in calls), 0.5, "the calls wait")
+            self.g.start()
+            others.pop().event("value")
+            for call in locks:
+                call.event("granted")
+                call.order("return")
+            for call in *locks, *others, leaving, staying.order("return"):
+                call.result()
+
+
 class Errors(Scene):
     CALLS = ("lock", {}), ("lead", {"value": "me"}), ("get", {}), ("children", {"watch": True}), ("put", {}), ("delete", {})
 
@@ -414,7 +504,7 @@ class Errors(Scene):
         self.assertEqual(self.call("lock", limit=3).error(), "INVALID")
 
 
-class Suite(Rules, Features, Errors):
+class Suite(Rules, Features, Closing, Restarts, Errors):
     changed: list[pathlib.Path]  # since the last build
 
     @contextlib.contextmanager

@@ -21,6 +21,9 @@ from support import cell, clients, cuts, examples, gateways, package
 HERE = pathlib.Path(cell.ROOT, clients.SUITE)
 TTL_MS = 4000
 STEPS = {"lock": 5, "lead": 15}  # of 50 ms, under one grant
+# A restart at once: its signal, and whether the lock is forced while no gateway runs.
+RESTARTS = {f"restart by {how.name}{' around force' * forces}": (how, forces)
+            for how in (signal.SIGTERM, signal.SIGKILL) for forces in (False, True)}
 Step = collections.namedtuple("Step", "at token pid")
 
 
@@ -64,7 +67,7 @@ class Contest(unittest.TestCase):
                            *(self.native(name, natives[name], op) for name in natives for op in STEPS)]
 
     def with_gateway(self, language):
-        gateway = self.enterContext(gateways.Gateway(self.cell))
+        gateway = self.enterContext(gateways.Resuming(self.cell))
         port = self.network.proxy(gateway.port, lambda: gateway.process.pid)
 
         def launch():
@@ -85,6 +88,16 @@ class Contest(unittest.TestCase):
         cell.until(lambda: all(len({one.name for one in self.contenders if one.has_worked(op, now)}) == 5 for op in STEPS),
                    40, "each language holds the lock, and leads")
 
+    def interfere(self, kind, gateway, op):
+        how, forces = RESTARTS.get(kind, (None, True))
+        if how:
+            gateway.stop(how)
+        if forces:
+            done = self.cell.ctl("unlock", "--force", "--wait", "0s", "/" + op)
+            self.forced_count += "was held by" in done.stdout + done.stderr
+        if how:
+            gateway.start()
+
     @contextlib.contextmanager
     def fault(self, kind, whom, op):
         """It hits whoever works at the moment, or the cell's leader."""
@@ -94,14 +107,16 @@ class Contest(unittest.TestCase):
                             40, "somebody works")
         victim = {"application": worker, "gateway": worker.gateway}.get(whom) or self.cell.leader()
         print(kind, whom, "while", worker.name, "works on", op, flush=True)
-        if kind in ("cut", "late"):
+        if kind in RESTARTS or kind == "force":
+            self.interfere(kind, worker.gateway, op)
+        elif kind in ("cut", "late"):
             setattr(self.network, kind, victim.process.pid)
         else:
             victim.process.send_signal(signal.Signals[kind])
         yield
         self.network.cut = self.network.late = 0
         victim.process.send_signal(signal.SIGCONT)
-        if kind in ("SIGKILL", "SIGTERM"):
+        if kind in ("SIGKILL", "SIGTERM", "SIGINT"):
             victim.process.wait(cell.deadline(20))
             worker.catch_up()
             (self.cell if whom == "server" else victim).start()
@@ -109,8 +124,10 @@ class Contest(unittest.TestCase):
     def test_never_do_two_work_at_once(self):
         chance = random.Random(cell.SEED)
         faults = [*itertools.product(("SIGKILL", "SIGTERM", "SIGSTOP", "cut"), ("application", "gateway", "server")),
-                  ("late", "gateway"), ("late", "server")]
+                  ("late", "gateway"), ("late", "server"), *((kind, "gateway") for kind in ("SIGINT", "force", *RESTARTS))]
         chance.shuffle(faults)
+        faults.insert(0, ("restart by SIGKILL around force", "gateway"))  # even a short run has one
+        self.forced_count = 0
         self.all_work()
         end = time.monotonic() + length_s(20, 600)
         for kind, whom in itertools.takewhile(lambda _: time.monotonic() < end, itertools.cycle(faults)):
@@ -118,6 +135,8 @@ class Contest(unittest.TestCase):
             with self.fault(kind, whom, chance.choice(list(STEPS))):
                 time.sleep(chance.uniform(0.3, 1.7) * TTL_MS / 1000)
         self.all_work()
+        print(self.forced_count, "grants were forced")
+        self.assertTrue(self.forced_count or length_s(20, 600) < 600)
         for op in STEPS:
             steps = sorted(step for one in self.contenders for step in one.steps[op])
             for before, after in itertools.pairwise(steps):

@@ -137,6 +137,21 @@ func (c *call) hold(ctx context.Context, work func(context.Context, coord.Grant)
 	return cell.WithLock(ctx, c.Path, work, c.options()...)
 }
 
+func (c *call) serve(ctx context.Context) error {
+	for len(c.orders) == 0 {
+		err := c.hold(ctx, func(ctx context.Context, _ coord.Grant) error {
+			_, err := cell.Get(ctx, c.Path)
+			time.Sleep(4 * stepTime)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		c.report("served", fields{})
+	}
+	return nil
+}
+
 func (c *call) conditions() []coord.Condition {
 	var conditions []coord.Condition
 	if c.IfGeneration != 0 {
@@ -219,6 +234,8 @@ func (c *call) perform(ctx context.Context) (any, error) {
 		return cell.Put(ctx, c.Path, []byte(c.Content), c.conditions()...)
 	case "delete":
 		return nil, cell.Delete(ctx, c.Path, c.conditions()...)
+	case "serve":
+		return nil, c.serve(ctx)
 	case "inspect":
 		g, _ := grants.Load(c.IfHeld)
 		work, _ := contexts.Load(c.IfHeld)

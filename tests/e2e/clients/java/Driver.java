@@ -242,6 +242,29 @@ public final class Driver {
     return Map.of("has_ended", hasEnded, "is_alarm", grant.onLoss().isDone());
   }
 
+  private void serve() throws IOException, InterruptedException {
+    while (orders.isEmpty()) {
+      hold(grant -> {
+        cell().get(text("path"));
+        Thread.sleep(4 * STEP_MILLIS);
+      });
+      report("served", Map.of());
+    }
+  }
+
+  /** Follows the advice of onLoss. With "polls", the work may return before the interrupt comes. */
+  private void awaitInterrupt(Grant grant) throws InterruptedException {
+    grant.onLoss().thenRun(thread::interrupt);
+    report("granted", stateOf(grant));
+    while (!text("interrupts").equals("polls") || !grant.lost()) {
+      if (text("interrupts").equals("polls")) {
+        Thread.yield();
+      } else {
+        orders.take();
+      }
+    }
+  }
+
   private void repeat() throws IOException, InterruptedException {
     while (true) {
       try {
@@ -269,6 +292,9 @@ public final class Driver {
           : showChildren(cell().children(path));
       case "put":
         return cell().put(path, text("content"), conditions());
+      case "serve":
+        serve();
+        return null;
       case "inspect":
         return inspect(CALLS.get(text("if_held")).held);
       case "cycles":
@@ -283,7 +309,7 @@ public final class Driver {
         repeat();
         return null;
       default:
-        hold(this::obey);
+        hold(order.has("interrupts") ? this::awaitInterrupt : this::obey);
         return null;
     }
   }

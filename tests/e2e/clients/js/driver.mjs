@@ -104,6 +104,15 @@ class Call {
       : cell.withLock(path, options, work);
   }
 
+  async serve() {
+    let goesOn = true;
+    this.orders.once("order", () => (goesOn = false));
+    while (goesOn) {
+      await this.hold(() => cell.get(this.order.path).then(() => sleep(4 * STEP_TIME)));
+      this.report("served");
+    }
+  }
+
   async cycle() {
     const times = [];
     while (times.length < this.order.count) {
@@ -126,6 +135,7 @@ class Call {
     if (watch)
       for await (const value of cell[WATCHES[op]](path, { signal }))
         this.report("value", { value: SHOW[op](value) });
+    if (watch) return undefined;
     while (steps) {
       this.report("round", await this.hold((grant) => this.step(grant)).catch(describe));
       await sleep(4 * STEP_TIME);
@@ -133,6 +143,7 @@ class Call {
     if (op in SHOW) return SHOW[op](await cell[op](path, { signal }));
     if (op === "put") return cell.put(path, content, conditions);
     if (op === "delete") return cell.delete(path, conditions);
+    if (op === "serve") return this.serve();
     if (op === "inspect") {
       const { aborted, reason } = conditions.ifHeld.signal;
       return { has_ended: aborted, is_alarm: reason instanceof LostError };

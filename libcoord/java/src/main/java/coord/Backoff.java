@@ -7,17 +7,13 @@ import java.util.concurrent.ThreadLocalRandom;
 final class Backoff {
 
   static final Duration MAX_PAUSE = Duration.ofSeconds(2);
+  static final Duration RESTART_PAUSE = Duration.ofMillis(250);
   private static final Duration FIRST_PAUSE = Duration.ofMillis(50);
 
-  private final long limit;
   private long last;
 
-  Backoff(Duration limit) {
-    this.limit = limit.toNanos();
-  }
-
-  long nextNanos() {
-    last = Math.min(2 * last + FIRST_PAUSE.toNanos(), limit);
+  long nextNanos(Duration limit) {
+    last = Math.min(2 * last + FIRST_PAUSE.toNanos(), limit.toNanos());
     return ThreadLocalRandom.current().nextLong(last / 2, last);
   }
 }

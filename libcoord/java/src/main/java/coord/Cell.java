@@ -2,9 +2,6 @@ package coord;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublisher;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -17,16 +14,21 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
  * A client of one gateway. It is thread-safe, and one is enough for a program.
  *
- * <p>A call whose first request does not reach the gateway fails at once. After that, calls that
- * wait for a lock or watch a node outlast restarts of the gateway and the cell. Single reads and
- * writes are not repeated. Each failure is a {@link CoordException}. An interrupt ends a wait, and
- * leaves nothing queued or held.
+ * <p>A call fails at once if the client has never reached its gateway. After that, a call with a
+ * time limit waits through a restart of the gateway. If the gateway runs with {@code --state-dir},
+ * holders keep their locks, and other calls wait up to 10 s. A wait for a lock or a watch that has
+ * been answered once outlasts every outage. A write that may have reached the gateway is not
+ * repeated.
+ *
+ * <p>Each failure is a {@link CoordException}. An interrupt ends a wait, and leaves nothing queued
+ * or held.
  */
 public final class Cell implements AutoCloseable {
 
@@ -34,6 +36,7 @@ public final class Cell implements AutoCloseable {
   public static final String DEFAULT_ADDRESS = "http://127.0.0.1:7470";
 
   private static final Duration CLOSE_WAIT = Duration.ofMinutes(3); // above any clean-up
+  private static final Duration RESIGN_WAIT = Duration.ofSeconds(10);
 
   /**
    * What a leader does. It must return soon after {@link Grant#lost} becomes true.
@@ -73,7 +76,7 @@ public final class Cell implements AutoCloseable {
 
     /**
      * Has the listener called with each failure that the client handles by itself, for example to
-     * log it. The calls come from the client's threads, and may be concurrent.
+     * log it. The calls come from a thread that all clients share, so it should not block.
      */
     public Builder onRetry(Consumer<? super CoordException> listener) {
       onRetry = Objects.requireNonNull(listener);
@@ -90,6 +93,8 @@ public final class Cell implements AutoCloseable {
   final Map<Line.Key, Line> lines = new HashMap<>();
   private final Consumer<? super CoordException> onRetry; // may be null
   private final Set<CountDownLatch> cleanUps = ConcurrentHashMap.newKeySet();
+  private final Map<CountDownLatch, Thread> campaigns = new ConcurrentHashMap<>();
+  private final AtomicReference<Lifetime> lifetime = new AtomicReference<>(new Lifetime());
 
   private Cell(Builder builder) {
     gateway = new Gateway(builder.address, builder.tokenFile);
@@ -124,7 +129,7 @@ public final class Cell implements AutoCloseable {
    * same path waits like any other, also in the same thread.
    */
   public Grant lock(String path, LockOptions options) throws InterruptedException {
-    return acquire(path, options, new Retrier(this::report));
+    return acquire(path, options, new Retrier(this, Lifetime.ENDLESS, options.isLimited()));
   }
 
   /** Takes an exclusive lock if nobody holds it. */
@@ -153,7 +158,11 @@ public final class Cell implements AutoCloseable {
   /**
    * Campaigns in an election, and runs the work in this thread whenever it has won. After a loss it
    * waits for the work to end, and campaigns again. If the work ends without a loss, it resigns,
-   * and returns or throws as the work did. An interrupt also ends it.
+   * and returns or throws as the work did.
+   *
+   * <p>{@link #close} ends it, with {@code CLOSED} unless work that is running returns normally. An
+   * interrupt ends it too, with one exception: if the work has used {@link Grant#onLoss} or {@link
+   * Grant#onEnd}, an interrupt during a lost term counts as part of that loss.
    *
    * @param value what others read with {@link #leader}, such as this process's address
    */
@@ -164,31 +173,50 @@ public final class Cell implements AutoCloseable {
     Work<E> work
   ) throws E, InterruptedException {
     LockOptions candidate = options.candidate(value);
-    Retrier retries = new Retrier(this::report);
-    while (true) {
-      Grant grant = acquire(path, candidate, retries);
-      Exception thrown = null;
-      try {
-        work.run(grant);
-      } catch (InterruptedException e) {
-        throw e;
-      } catch (Exception e) {
-        if (grant.loss() == null) {
-          throw e;
-        }
-        thrown = e;
-      } finally {
-        grant.release();
+    CountDownLatch done = new CountDownLatch(1);
+    campaigns.put(done, Thread.currentThread());
+    try {
+      Retrier retries = new Retrier(this, lifetime(), options.isLimited());
+      boolean goesOn = true;
+      while (goesOn) {
+        goesOn = serveTerm(acquire(path, candidate, retries), work, retries.lifetime);
       }
-      if (grant.loss() == null) {
-        return;
-      }
-      LockLostException loss = new LockLostException(grant.loss());
-      if (thrown != null) {
-        loss.addSuppressed(thrown);
-      }
-      report(loss);
+    } finally {
+      campaigns.remove(done);
+      done.countDown();
     }
+  }
+
+  /** Runs the work, and releases the grant. Returns whether to campaign again. */
+  private <E extends Exception> boolean serveTerm(Grant grant, Work<E> work, Lifetime campaign)
+    throws E, InterruptedException {
+    Runnable stop = grant::stop;
+    Exception thrown = null;
+    try {
+      campaign.add(stop);
+      work.run(grant);
+    } catch (Exception e) {
+      if (e instanceof InterruptedException ? !grant.mayInterrupt() : grant.loss() == null) {
+        throw e;
+      }
+      thrown = e;
+    } finally {
+      campaign.remove(stop);
+      grant.release();
+    }
+    grant.absorbInterrupt();
+    if (campaign.isOver() && thrown != null) {
+      throw Lifetime.closed(thrown);
+    }
+    if (campaign.isOver() || grant.loss() == null) {
+      return false;
+    }
+    LockLostException loss = new LockLostException(grant.loss());
+    if (thrown != null) {
+      loss.addSuppressed(thrown);
+    }
+    report(loss);
+    return true;
   }
 
   /** Waits for claims until one is granted. */
@@ -200,6 +228,7 @@ public final class Cell implements AutoCloseable {
       if (Thread.interrupted()) {
         throw new InterruptedException();
       }
+      retries.lifetime.check();
       Claim claim = Line.await(this, path, options, end - System.nanoTime(), retries);
       if (claim == null) {
         break;
@@ -209,12 +238,15 @@ public final class Cell implements AutoCloseable {
         retries.succeeded();
         return grant;
       } catch (CoordException e) {
-        if (options.isTry()) {
+        // A try would find the lock held by its own first request, unless the new gateway has ended that.
+        if (options.isTry() && !e.isUnsent() && !gateway.resumes()) {
           throw e;
         }
-        TimeUnit.NANOSECONDS.sleep(Math.min(retries.pauseAfter(e), end - System.nanoTime()));
+        long pause = options.isTry() ? retries.pauseForRestart(e) : retries.pauseAfter(e);
+        retries.lifetime.sleep(Math.min(pause, end - System.nanoTime()));
       }
     } while (end - System.nanoTime() > 0);
+    retries.lifetime.check();
     throw new CoordException(
       CoordException.TIMEOUT,
       "\"" + path + "\": the lock was not granted in time",
@@ -224,17 +256,17 @@ public final class Cell implements AutoCloseable {
 
   /** Returns the leader of an election, if there is one. */
   public Optional<Leader> leader(String path) throws InterruptedException {
-    return View.LEADER.read(gateway, path, null).value();
+    return read(View.LEADER, path);
   }
 
   /** Returns a node, if it exists. */
   public Optional<Node> get(String path) throws InterruptedException {
-    return View.NODE.read(gateway, path, null).value();
+    return read(View.NODE, path);
   }
 
   /** Returns the children of a node at one moment, sorted by name. A missing node has none. */
   public List<Child> children(String path) throws InterruptedException {
-    return View.CHILDREN.read(gateway, path, null).value();
+    return read(View.CHILDREN, path);
   }
 
   /** Like {@link #put(String, byte[], Condition...)} with the text as UTF-8. */
@@ -250,39 +282,62 @@ public final class Cell implements AutoCloseable {
    */
   public long put(String path, byte[] content, Condition... conditions)
     throws InterruptedException {
-    return write("PUT", path, BodyPublishers.ofByteArray(content), conditions).generation();
+    return write("PUT", path, content, conditions).generation();
   }
 
   /** Deletes a node that has no children. A missing one is {@code NO_NODE}. */
   public void delete(String path, Condition... conditions) throws InterruptedException {
-    write("DELETE", path, BodyPublishers.noBody(), conditions);
+    write("DELETE", path, new byte[0], conditions);
   }
 
-  private Gateway.Response write(
-    String method,
-    String path,
-    BodyPublisher body,
-    Condition[] conditions
-  ) throws InterruptedException {
+  private <T> T read(View<T> view, String path) throws InterruptedException {
+    Retrier retries = new Retrier(this, Lifetime.ENDLESS, false);
+    while (true) {
+      try {
+        return view.read(gateway, path, null, Lifetime.ENDLESS).value();
+      } catch (CoordException e) {
+        TimeUnit.NANOSECONDS.sleep(retries.pauseForRestart(e));
+      }
+    }
+  }
+
+  /** Repeats the request through a restart, as long as it was not sent. */
+  private Gateway.Response sendOnce(Request request) throws InterruptedException {
+    Retrier retries = new Retrier(this, Lifetime.ENDLESS, false);
+    while (true) {
+      try {
+        return gateway.send(request, Lifetime.ENDLESS);
+      } catch (CoordException e) {
+        if (!e.isUnsent()) {
+          throw e;
+        }
+        TimeUnit.NANOSECONDS.sleep(retries.pauseForRestart(e));
+      }
+    }
+  }
+
+  private Gateway.Response write(String method, String path, byte[] body, Condition[] conditions)
+    throws InterruptedException {
     Gateway.checkPath(path);
     String query = Arrays.stream(conditions)
       .filter(c -> c.header == null)
       .map(c -> c.value)
       .collect(Collectors.joining("&", "?", ""));
-    HttpRequest.Builder request = gateway
-      .request(View.NODE.route() + Gateway.encode(path) + query)
-      .method(method, body);
+    Request request = gateway
+      .request(method, View.NODE.route() + Gateway.encode(path) + query, View.CALL_TIMEOUT)
+      .body(body);
     Arrays.stream(conditions)
       .filter(c -> c.header != null)
       .forEach(c -> request.header(c.header, c.value));
     Gateway.Response response = null;
     try {
-      response = gateway.send(request, View.CALL_TIMEOUT);
+      response = sendOnce(request);
       if (
         method.equals("PUT")
           ? response.status() == 200 && response.isTagged()
           : response.status() == 204
       ) {
+        gateway.heard(response);
         return response;
       }
       throw gateway.refusal(path, response);
@@ -316,33 +371,46 @@ public final class Cell implements AutoCloseable {
   }
 
   /**
-   * Waits for the clean-up of abandoned locks. It releases no open grant, because its work may
-   * still run. Java 17 closes the idle connections when this object is collected.
+   * Ends the campaigns and watches that exist now. A leader's grant is lost with the reason {@code
+   * STOPPING}, and this call waits up to 10 s for the leader to resign. It also waits for the clean-up of
+   * abandoned locks, and closes the idle connections. It releases no other open grant, because its
+   * work may still run.
    */
   @Override
   public void close() {
-    cleanUps.forEach(done -> Threads.awaitUninterruptibly(done, CLOSE_WAIT));
-  }
-
-  /** Runs the task in the background. The result opens when it has ended. */
-  CountDownLatch cleanUp(Runnable task) {
-    CountDownLatch done = new CountDownLatch(1);
-    cleanUps.add(done);
-    Threads.POOL.execute(() -> {
-      try {
-        task.run();
-      } finally {
-        cleanUps.remove(done);
-        done.countDown();
+    Lifetime ending = lifetime.getAndSet(new Lifetime());
+    Map<CountDownLatch, Thread> running = Map.copyOf(campaigns);
+    ending.end();
+    long end = System.nanoTime() + RESIGN_WAIT.toNanos();
+    running.forEach((done, thread) -> {
+      if (thread != Thread.currentThread()) { // a leader's own work may close the client
+        Threads.awaitUninterruptibly(done, Duration.ofNanos(end - System.nanoTime()));
       }
     });
+    cleanUps.forEach(done -> Threads.awaitUninterruptibly(done, CLOSE_WAIT));
+    gateway.closeIdleConnections();
+  }
+
+  Lifetime lifetime() {
+    return lifetime.get();
+  }
+
+  /** Makes {@link #close} wait until the result is given to {@link #endCleanUp}. */
+  CountDownLatch beginCleanUp() {
+    CountDownLatch done = new CountDownLatch(1);
+    cleanUps.add(done);
     return done;
   }
 
-  /** In a thread of its own, so that the listener cannot delay a renewal or a release. */
+  void endCleanUp(CountDownLatch done) {
+    cleanUps.remove(done);
+    done.countDown();
+  }
+
+  /** In another thread, so that the listener cannot delay a renewal or a release. */
   void report(CoordException failure) {
     if (onRetry != null) {
-      Threads.POOL.execute(() -> onRetry.accept(failure));
+      Threads.REPORTS.execute(() -> onRetry.accept(failure));
     }
   }
 }

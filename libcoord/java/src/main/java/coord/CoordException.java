@@ -13,6 +13,8 @@ public class CoordException extends RuntimeException {
   public static final String TIMEOUT = "TIMEOUT";
   /** The code of {@link LockLostException}. */
   public static final String LOST = "LOST";
+  /** {@link Cell#close} has ended the campaign or watch. */
+  public static final String CLOSED = "CLOSED";
   /** The node does not exist. */
   public static final String NO_NODE = "NO_NODE";
   /** {@link Condition#ifAbsent} does not hold. */
@@ -49,11 +51,13 @@ public class CoordException extends RuntimeException {
 
   private final String code;
 
-  CoordException(String code, String message) {
+  /** Makes one, for example for a fake in your tests. */
+  public CoordException(String code, String message) {
     this(code, message, null);
   }
 
-  CoordException(String code, String message, Throwable cause) {
+  /** Makes one with a cause, which may be null. */
+  public CoordException(String code, String message, Throwable cause) {
     super(message, cause);
     this.code = code;
   }

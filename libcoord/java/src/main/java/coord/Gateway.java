@@ -8,27 +8,26 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.nio.channels.UnresolvedAddressException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The connections to a gateway. Their number has no limit, so no request waits for another. */
+/** Sends requests to a gateway, and knows what its answers have shown. */
 final class Gateway {
 
-  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
   private static final Pattern ETAG = Pattern.compile("(?:W/)?\"(\\d{1,20})\"");
 
-  record Response(int status, String etag, byte[] body) {
+  record Response(int status, String etag, byte[] body, boolean resumes) {
     /** Is empty if the body is not a JSON object. */
     JsonObject json() {
       try {
@@ -51,29 +50,26 @@ final class Gateway {
   }
 
   private final String address;
-  private final String base;
+  private final URI base;
   private final String token; // may be null
-  // Only its blocking send is used. The asynchronous one completes in the common pool, which the
-  // application's work can fill.
-  private final HttpClient client = HttpClient.newBuilder()
-    .version(HttpClient.Version.HTTP_1_1)
-    .proxy(HttpClient.Builder.NO_PROXY)
-    .connectTimeout(CONNECT_TIMEOUT)
-    .executor(Runnable::run)
-    .build();
+  private final Pool pool;
+  private volatile boolean wasReached;
+  private volatile boolean resumes;
 
   Gateway(String address, Path tokenFile) {
     this.address = address;
     this.base = baseOf(address);
     this.token = tokenFile != null ? readToken(tokenFile) : null;
+    this.pool = new Pool(base);
+    Threads.start();
   }
 
-  private static String baseOf(String address) {
+  private static URI baseOf(String address) {
     if (address.startsWith("unix:")) {
       throw invalid(
         "the gateway's address \"" +
         address +
-        "\" is a UNIX socket, which Java's HTTP client cannot reach"
+        "\" is a UNIX socket, which the client for Java cannot reach"
       );
     }
     String base = (address.contains("://") ? address : "http://" + address).replaceFirst("/$", "");
@@ -83,7 +79,7 @@ final class Gateway {
       if (uri.getHost() == null || uri.getPort() > 65535 || !base.matches("https?://[^?#@]*")) {
         throw invalid(wrong);
       }
-      return base;
+      return URI.create(uri.toASCIIString());
     } catch (URISyntaxException e) {
       throw new CoordException(CoordException.INVALID, wrong, e);
     }
@@ -130,42 +126,90 @@ final class Gateway {
     return value != null && value.isJsonPrimitive() ? value.getAsString() : null;
   }
 
-  HttpRequest.Builder request(String target) {
-    HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + target));
+  /** Notes an answer that is a gateway's. */
+  void heard(Response response) {
+    wasReached = true;
+    resumes = response.resumes();
+  }
+
+  boolean wasReached() {
+    return wasReached;
+  }
+
+  /** Whether the latest answer said that the gateway runs with {@code --state-dir}. */
+  boolean resumes() {
+    return resumes;
+  }
+
+  Request request(String method, String target, Duration timeout) {
+    Request request = new Request(method, base.getRawPath() + target, timeout).header(
+      "Host",
+      base.getRawAuthority()
+    );
     return token != null ? request.header("Authorization", "Bearer " + token) : request;
   }
 
-  /** Makes one request, and returns its answer whatever the status. */
-  Response send(HttpRequest.Builder request, Duration timeout) throws InterruptedException {
+  /** See {@link Pool#lookUp}. */
+  void lookUp() {
+    pool.lookUp();
+  }
+
+  /** Makes one request in the {@link Loop}. The result has its answer, whatever the status. */
+  void sendInLoop(Request request, BiConsumer<Response, CoordException> then) {
+    pool
+      .take()
+      .send(request.encode(), request.timeout, (response, failure) ->
+        then.accept(response, failure != null ? unreachable(failure) : null)
+      );
+  }
+
+  /** The same in any other thread. An interrupt and the end of the lifetime cancel it. */
+  Response send(Request request, Lifetime lifetime) throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    lifetime.check();
+    lookUp();
+    ByteBuffer bytes = request.encode();
+    CompletableFuture<Response> answer = new CompletableFuture<>();
+    BiConsumer<Response, IOException> then = (response, failure) -> {
+      if (failure != null) {
+        answer.completeExceptionally(failure);
+      } else {
+        answer.complete(response);
+      }
+    };
+    CompletableFuture<Connection> used = new CompletableFuture<>();
+    Threads.LOOP.execute(() -> {
+      used.complete(pool.take());
+      used.join().send(bytes, request.timeout, then);
+    });
+    Runnable cancel = () -> Threads.LOOP.execute(() -> used.join().cancel(then));
+    lifetime.add(cancel);
     try {
-      HttpResponse<byte[]> response = client.send(request.timeout(timeout).build(), info ->
-        new TimedBody(timeout)
-      );
-      return new Response(
-        response.statusCode(),
-        response.headers().firstValue("ETag").orElse(""),
-        response.body()
-      );
-    } catch (IOException e) {
-      throw new CoordException(
-        CoordException.UNREACHABLE,
-        "no answer from the gateway at " + address + ": " + describe(e),
-        e
-      );
+      return answer.get();
+    } catch (ExecutionException e) {
+      lifetime.check();
+      throw unreachable(e.getCause());
+    } catch (InterruptedException e) {
+      cancel.run();
+      throw e;
+    } finally {
+      lifetime.remove(cancel);
     }
   }
 
-  /** A ConnectException often has no message. */
-  private static String describe(IOException failure) {
-    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      if (cause instanceof UnresolvedAddressException) {
-        return "unknown host";
-      }
-    }
-    if (failure.getMessage() != null) {
-      return failure.getMessage();
-    }
-    return failure instanceof ConnectException ? "connection refused" : failure.toString();
+  void closeIdleConnections() {
+    Threads.LOOP.execute(pool::closeIdle);
+  }
+
+  private CoordException unreachable(Throwable failure) {
+    String cause = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+    return new CoordException(
+      CoordException.UNREACHABLE,
+      "no answer from the gateway at " + address + ": " + cause,
+      failure
+    );
   }
 
   /** Returns the error that an unexpected answer stands for. */
@@ -182,6 +226,7 @@ final class Gateway {
         ")"
       );
     }
+    heard(response);
     String cause = response.status() == 401
       ? "the gateway refuses the token; set COORD_GATEWAY_TOKEN_FILE to a copy of its --token-file"
       : text(body, "text");

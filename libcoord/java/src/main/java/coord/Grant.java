@@ -2,6 +2,7 @@ package coord;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -15,16 +16,33 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Grant implements AutoCloseable {
 
-  private final Claim claim;
+  private static final Duration FAKE_SAFE_TIME = Duration.ofDays(1);
+
+  private final Runnable unlock;
   private final Lease lease;
   private final long token;
   private final String sequencer;
+  private volatile boolean hasCallbacks;
 
-  Grant(Claim claim, Lease lease, long token, String sequencer) {
-    this.claim = claim;
+  Grant(Runnable unlock, Lease lease, long token, String sequencer) {
+    this.unlock = unlock;
     this.lease = lease;
     this.token = token;
     this.sequencer = sequencer;
+  }
+
+  /** Returns a grant for a fake in your tests. It stands for no lock, and is safe for a day. */
+  public static Grant of(long token, String sequencer) {
+    return of(token, sequencer, new CompletableFuture<>());
+  }
+
+  /** Like {@link #of(long, String)}. The grant is lost when your test completes {@code loss}. */
+  public static Grant of(long token, String sequencer, CompletionStage<Loss> loss) {
+    Threads.start();
+    Moment until = Moment.now().plusMillis(FAKE_SAFE_TIME.toMillis());
+    Lease lease = new Lease(sequencer, LockOptions.defaults(), until);
+    loss.thenAccept(lease::warn);
+    return new Grant(() -> {}, lease, token, sequencer);
   }
 
   /** Returns the fencing token, which rises with each grant of the lock. */
@@ -55,9 +73,10 @@ public final class Grant implements AutoCloseable {
 
   /**
    * Returns a future that completes with the loss, for example to interrupt or cancel the work. It
-   * never completes if the grant is closed before, so it can serve as an alarm.
+   * never completes if the grant is closed before, so it can serve as an alarm. An interrupt by its callbacks does not end {@link Cell#lead}.
    */
   public CompletableFuture<Loss> onLoss() {
+    hasCallbacks = true;
     return lease.warning.copy();
   }
 
@@ -66,6 +85,7 @@ public final class Grant implements AutoCloseable {
    * sent. Use it to cancel tasks that may outlive the block.
    */
   public CompletableFuture<Void> onEnd() {
+    hasCallbacks = true;
     return lease.ending.copy();
   }
 
@@ -96,9 +116,27 @@ public final class Grant implements AutoCloseable {
     boolean first = lease.end();
     if (first) {
       lease.ending.complete(null);
-      claim.unlock();
+      unlock.run();
     }
     return first;
+  }
+
+  /** Tells the work to stop, although the lock is still held. */
+  void stop() {
+    lease.warn(Loss.Reason.STOPPING, "the client was closed");
+  }
+
+  /** Whether an interrupt of the work may come from the loss. */
+  boolean mayInterrupt() {
+    return hasCallbacks && loss() != null;
+  }
+
+  /** Waits until the callbacks of the loss have run, and takes their interrupt back. */
+  void absorbInterrupt() {
+    if (mayInterrupt()) {
+      Threads.awaitUninterruptibly(lease.told, Claim.RELEASE_WAIT);
+      Thread.interrupted();
+    }
   }
 
   Loss loss() {

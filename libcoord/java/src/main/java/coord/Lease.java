@@ -1,6 +1,8 @@
 package coord;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 
@@ -9,10 +11,12 @@ final class Lease {
 
   // Timers stand still during a suspend, so the clocks are read at least so often.
   private static final long CLOCK_INTERVAL = Duration.ofMillis(100).toNanos();
+  private static final List<Lease> WATCHED = new ArrayList<>(); // only the loop uses it
 
   final CompletableFuture<Loss> warning = new CompletableFuture<>();
   final CompletableFuture<Void> ending = new CompletableFuture<>();
   final CountDownLatch over = new CountDownLatch(1); // opens at the loss or the end
+  final CountDownLatch told = new CountDownLatch(2); // opens when the callbacks of a loss have run
 
   private final String path;
   private final long ttl;
@@ -47,24 +51,49 @@ final class Lease {
     return left;
   }
 
-  /** Checks now and then, until the loss or the end. */
-  synchronized void watchClocks() {
-    long left = check();
-    if (loss == null && !ended) {
-      Threads.schedule(Math.min(left - margin, CLOCK_INTERVAL), this::watchClocks);
+  /** Has the {@link Loop}, which is the caller, check it until the loss or the end. */
+  void watchClocks() {
+    if (isStillHeld() && WATCHED.add(this) && WATCHED.size() == 1) {
+      Threads.LOOP.schedule(CLOCK_INTERVAL, Lease::checkAll);
     }
   }
 
+  private static void checkAll() {
+    WATCHED.removeIf(lease -> !lease.isStillHeld());
+    if (!WATCHED.isEmpty()) {
+      Threads.LOOP.schedule(CLOCK_INTERVAL, Lease::checkAll);
+    }
+  }
+
+  /** Checks it, and sets a timer if the warning is due before the next round. */
+  private synchronized boolean isStillHeld() {
+    long spare = check() - margin;
+    if (spare > 0 && spare < CLOCK_INTERVAL) {
+      Threads.LOOP.schedule(spare, this::check);
+    }
+    return loss == null && !ended;
+  }
+
+  void warn(Loss.Reason reason, String text) {
+    warn(new Loss(path, reason, text));
+  }
+
   /** Keeps the first reason. */
-  synchronized void warn(Loss.Reason reason, String text) {
+  synchronized void warn(Loss first) {
     if (loss == null && !ended) {
-      Loss first = new Loss(path, reason, text);
       loss = first;
       over.countDown();
-      // The application's callbacks must delay neither renewals nor other warnings.
-      Threads.POOL.execute(() -> warning.complete(first));
-      Threads.POOL.execute(() -> ending.complete(null));
+      tell(() -> warning.complete(first));
+      tell(() -> ending.complete(null));
     }
+  }
+
+  /** The application's callbacks must not delay renewals. */
+  private void tell(Runnable completion) {
+    Threads.WARNINGS.execute(() -> {
+      completion.run();
+      told.countDown();
+    });
   }
 
   /** Takes the answer to a renewal. A warning that was due comes first. */

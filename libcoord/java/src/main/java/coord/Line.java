@@ -44,19 +44,22 @@ final class Line {
     this.options = options;
   }
 
-  /** Returns a claim that is granted or has failed, or null if the time passes first. */
+  /** Returns a claim that is granted or has failed, or null if the time or the lifetime ends first. */
   static Claim await(Cell cell, String path, LockOptions options, long nanos, Retrier retries)
     throws InterruptedException {
     Caller caller = new Caller();
     Key key = new Key(options.body(path), options.margin(), options.isTry() ? caller : null);
     Map<Key, Line> lines = cell.lines;
     Line line;
+    Runnable wake = caller.served::countDown;
+    cell.gateway.lookUp();
     synchronized (lines) {
       line = lines.computeIfAbsent(key, absent -> new Line(cell, key, path, options));
       line.callers.add(caller);
       line.fill();
     }
     try {
+      retries.lifetime.add(wake);
       caller.served.await(nanos, TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Claim unwanted = line.leave(caller, retries);
@@ -64,6 +67,8 @@ final class Line {
         unwanted.end(Claim.GIVE_UP_WAIT);
       }
       throw e;
+    } finally {
+      retries.lifetime.remove(wake);
     }
     return line.leave(caller, retries);
   }

@@ -7,7 +7,8 @@ public final class LockLostException extends CoordException {
 
   private final Loss loss;
 
-  LockLostException(Loss loss) {
+  /** Makes one, for example for a fake in your tests. */
+  public LockLostException(Loss loss) {
     super(LOST, loss.toString());
     this.loss = loss;
   }

@@ -82,6 +82,10 @@ public final class LockOptions {
     return with(copy -> copy.addProperty("value", value));
   }
 
+  boolean isLimited() {
+    return !isTry() && maxWait.compareTo(FOREVER) < 0;
+  }
+
   boolean isTry() {
     return maxWait.isZero() || maxWait.isNegative();
   }

@@ -24,7 +24,7 @@ public record Loss(String path, Reason reason, String text) implements Serializa
     EXPIRED,
     /** The cell has ended the lock's session. */
     SESSION_ENDED,
-    /** The gateway is shutting down. */
+    /** The gateway is shutting down, or the leader's client was closed. */
     STOPPING,
     /** The gateway was restarted, or gives a reason that this client does not know. */
     UNKNOWN;

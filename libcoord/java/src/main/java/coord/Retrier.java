@@ -1,17 +1,29 @@
 package coord;
 
-import java.util.function.Consumer;
+import java.time.Duration;
 
-/** Decides whether a waiting call goes on after a failure. */
+/** Decides whether a call goes on after a failure. */
 final class Retrier {
 
-  private final Consumer<CoordException> report;
-  private Backoff pauses = new Backoff(Backoff.MAX_PAUSE);
+  private static final Duration RESTART_WAIT = Duration.ofSeconds(10); // without a time limit
+
+  final Lifetime lifetime;
+  private final Cell cell;
+  private final boolean isLimited; // the call has a time limit
+  private long began = System.nanoTime();
+  private Backoff pauses = new Backoff();
   private boolean reached; // the gateway has answered this call, so its address is right
   private CoordException trouble;
 
-  Retrier(Consumer<CoordException> report) {
-    this.report = report;
+  Retrier(Cell cell, Lifetime lifetime, boolean isLimited) {
+    this.cell = cell;
+    this.lifetime = lifetime;
+    this.isLimited = isLimited;
+  }
+
+  /** For a call that begins later than this object was made. */
+  void begin() {
+    began = System.nanoTime();
   }
 
   void reached() {
@@ -19,20 +31,38 @@ final class Retrier {
   }
 
   void succeeded() {
-    pauses = new Backoff(Backoff.MAX_PAUSE);
+    pauses = new Backoff();
     reached = true;
     trouble = null;
   }
 
-  /** Returns the nanoseconds before the next attempt, or throws the failure. */
+  /** Returns the nanoseconds before the next attempt of a waiting call, or throws the failure. */
   long pauseAfter(CoordException failure) {
     reached |= !failure.code().equals(CoordException.UNREACHABLE);
-    if (!reached || !failure.isTemporary()) {
+    if (!reached) {
+      return pauseForRestart(failure);
+    }
+    if (!failure.isTemporary()) {
       throw failure;
     }
+    return pause(failure, Backoff.MAX_PAUSE);
+  }
+
+  /** The same for a call that waits only for a restart of the gateway. */
+  long pauseForRestart(CoordException failure) {
+    boolean waits =
+      (isLimited && cell.gateway.wasReached()) ||
+      (cell.gateway.resumes() && System.nanoTime() - began < RESTART_WAIT.toNanos());
+    if (!waits || !failure.code().equals(CoordException.UNREACHABLE)) {
+      throw failure;
+    }
+    return pause(failure, Backoff.RESTART_PAUSE);
+  }
+
+  private long pause(CoordException failure, Duration limit) {
     trouble = failure;
-    report.accept(failure);
-    return pauses.nextNanos();
+    cell.report(failure);
+    return pauses.nextNanos(limit);
   }
 
   /** Returns the latest failure, or null. */

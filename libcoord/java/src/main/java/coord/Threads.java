@@ -2,40 +2,43 @@ package coord;
 
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** The client's own threads. They are daemons, and end when they have been idle for a minute. */
+/**
+ * The three daemon threads that all clients share. They start with the first client, so a limit on
+ * threads cannot stop a claim half way.
+ */
 final class Threads {
 
-  /** Has a thread for each task, so no task waits for another. */
-  static final Executor POOL = Executors.newCachedThreadPool(Threads::daemon);
-
-  private static final ScheduledThreadPoolExecutor TIMER = new ScheduledThreadPoolExecutor(
-    1,
-    Threads::daemon
-  );
-
-  static {
-    TIMER.setRemoveOnCancelPolicy(true);
-    TIMER.setKeepAliveTime(1, TimeUnit.MINUTES);
-    TIMER.allowCoreThreadTimeOut(true);
-  }
+  static final Loop LOOP = new Loop();
+  /** Completes the futures of grants. None is dropped. */
+  static final Callbacks WARNINGS = new Callbacks("coord-warnings", 1024, Integer.MAX_VALUE);
+  /** Calls the listeners for retries. */
+  static final Callbacks REPORTS = new Callbacks("coord-reports", 1, 10_000);
 
   private Threads() {}
 
-  private static Thread daemon(Runnable task) {
-    Thread thread = new Thread(task, "coord");
-    thread.setDaemon(true);
-    return thread;
+  /** Starts those that do not run yet. */
+  static void start() {
+    LOOP.start();
+    WARNINGS.start();
+    REPORTS.start();
   }
 
-  /** The task must neither block nor call the application. */
-  static Future<?> schedule(long nanos, Runnable task) {
-    return TIMER.schedule(task, nanos, TimeUnit.NANOSECONDS);
+  static void startDaemon(String name, Runnable task) {
+    Thread thread = new Thread(task, name);
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  /** Runs the task, and reports what it throws without ending the thread. */
+  static void runGuarded(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      Thread self = Thread.currentThread();
+      self.getUncaughtExceptionHandler().uncaughtException(self, e);
+    }
   }
 
   /** Waits although the thread is interrupted, and keeps that status. */

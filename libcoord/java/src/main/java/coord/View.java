@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import java.net.http.HttpRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -77,25 +76,27 @@ record View<T>(String route, T missing, Function<Gateway.Response, T> decode) {
   }
 
   /** With a known ETag, it waits for another, and returns the known one if nothing has changed. */
-  State<T> read(Gateway gateway, String path, String known) throws InterruptedException {
+  State<T> read(Gateway gateway, String path, String known, Lifetime lifetime)
+    throws InterruptedException {
     Gateway.checkPath(path);
     String target = route + Gateway.encode(path);
-    HttpRequest.Builder request = known == null
-      ? gateway.request(target)
+    Request request = known == null
+      ? gateway.request("GET", target, CALL_TIMEOUT)
       : gateway
-        .request(target + "?wait_ms=" + WATCH_WAIT.toMillis())
+        .request("GET", target + "?wait_ms=" + WATCH_WAIT.toMillis(), CALL_TIMEOUT)
         .header("If-None-Match", known);
-    Gateway.Response response = gateway.send(request, CALL_TIMEOUT);
-    if (response.status() == 304 && known != null) {
-      return new State<>(missing, known);
+    Gateway.Response response = gateway.send(request, lifetime);
+    boolean isUnchanged = response.status() == 304 && known != null;
+    T value = null;
+    if (isUnchanged || (response.status() == 404 && response.etag().equals("\"0\""))) {
+      value = missing;
+    } else if (response.status() == 200 && response.isTagged()) {
+      value = decode.apply(response);
     }
-    if (response.status() == 404 && response.etag().equals("\"0\"")) {
-      return new State<>(missing, response.etag());
-    }
-    T value = response.status() == 200 && response.isTagged() ? decode.apply(response) : null;
     if (value == null) {
       throw gateway.refusal(path, response);
     }
-    return new State<>(value, response.etag());
+    gateway.heard(response);
+    return new State<>(value, isUnchanged ? known : response.etag());
   }
 }

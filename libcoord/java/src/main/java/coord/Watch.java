@@ -1,11 +1,9 @@
 package coord;
 
-import java.util.concurrent.TimeUnit;
-
 /**
  * Follows a node, its children or a leader. It may skip versions, but never the latest, and it
  * outlasts restarts of the gateway and the cell. It holds nothing between two calls of {@link
- * #next}, so it needs no closing. Only one thread at a time may use it.
+ * #next}, so it needs no closing. Closing its client ends it. Only one thread at a time may use it.
  *
  * @param <T> the state that it reports
  */
@@ -22,26 +20,27 @@ public final class Watch<T> {
     this.gateway = cell.gateway;
     this.view = view;
     this.path = path;
-    this.retries = new Retrier(cell::report);
+    this.retries = new Retrier(cell, cell.lifetime(), false);
   }
 
   /**
    * Returns the present state at the first call. Each later call waits for another state.
    *
-   * @throws CoordException if the first request does not reach the gateway, or the cell refuses
+   * @throws CoordException if the first request does not reach the gateway, if the cell refuses, or with {@code CLOSED}
    * @throws InterruptedException which is the way to end a wait
    */
   public T next() throws InterruptedException {
+    retries.begin();
     while (true) {
       try {
-        View.State<T> state = view.read(gateway, path, known);
+        View.State<T> state = view.read(gateway, path, known, retries.lifetime);
         retries.succeeded();
         if (!state.etag().equals(known)) {
           known = state.etag();
           return state.value();
         }
       } catch (CoordException e) {
-        TimeUnit.NANOSECONDS.sleep(retries.pauseAfter(e));
+        retries.lifetime.sleep(retries.pauseAfter(e));
       }
     }
   }
