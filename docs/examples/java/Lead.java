@@ -1,20 +1,20 @@
 import coord.Cell;
+import coord.CoordException;
 import coord.Grant;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 
 public class Lead {
 
-  public static void main(String[] args) {
-    Thread main = Thread.currentThread();
-    CompletableFuture<Void> resigned = new CompletableFuture<>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(main, resigned)));
+  public static void main(String[] args) throws InterruptedException {
+    Cell cell = Cell.create();
+    // Without this, the successor would wait for the lease to end.
+    Runtime.getRuntime().addShutdownHook(new Thread(cell::close));
     try {
-      Cell.create().lead("/scheduler/leader", "10.0.0.7:8080", Lead::schedule);
-    } catch (InterruptedException e) {
-      System.out.println("stopped");
-    } finally {
-      resigned.complete(null);
+      cell.lead("/scheduler/leader", "10.0.0.7:8080", Lead::schedule);
+    } catch (CoordException e) {
+      if (!e.code().equals(CoordException.CLOSED)) {
+        throw e;
+      }
     }
   }
 
@@ -22,11 +22,5 @@ public class Lead {
     do {
       System.out.println("leading with the token " + grant.token());
     } while (!grant.awaitLoss(Duration.ofSeconds(1)));
-  }
-
-  // Without this, the successor would wait for the lease to end.
-  static void stop(Thread main, CompletableFuture<Void> resigned) {
-    main.interrupt();
-    resigned.join();
   }
 }

@@ -14,6 +14,19 @@ VERSION = re.search(r"project\(coord VERSION (\S+)", examples.read("CMakeLists.t
 POM = """<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>a</artifactId><version>1</version>
 <properties><maven.compiler.source>17</maven.compiler.source><maven.compiler.target>17</maven.compiler.target></properties>
 <dependencies>%s</dependencies></project>"""
+ONLINE = dict(os.environ)
+BOTH_KINDS = """import { createRequire } from "node:module";
+import { LostError } from "coord-client";
+import { TestCell } from "coord-client/testing";
+const require = createRequire(import.meta.url);
+console.log(LostError === require("coord-client").LostError, TestCell === require("coord-client/testing").TestCell);
+"""
+TYPED = """import { Cell, Grant } from "coord-client";
+import { TestCell } from "coord-client/testing";
+export const cell: Promise<Cell> = TestCell.start().then((server) => server.cell);
+// @ts-expect-error: a token is a number
+export const token: Promise<string> = new Cell().withLock("/a", (grant: Grant) => grant.token);
+"""
 
 
 class Page(manual.Page):
@@ -29,7 +42,8 @@ class Page(manual.Page):
         gateway = self.enterContext(gateways.Gateway(self.scene(cell.Cell(1))))
         self.enterContext(unittest.mock.patch.dict(os.environ, {
             **clients.GO_SETTINGS, "GOFLAGS": "-modcacherw -buildvcs=false", "GOPATH": str(self.top / "go"), "GOENV": str(self.top / "goenv"),
-            "COORD_GATEWAY": gateway.url, "https_proxy": f"http://127.0.0.1:{cell.free_ports(1)}", "HTTPS_PROXY": "",
+            "COORD_BIN": "", "PATH": f"{cell.BIN}:{os.environ['PATH']}", "COORD_GATEWAY": gateway.url,
+            "https_proxy": f"http://127.0.0.1:{cell.free_ports(1)}", "HTTPS_PROXY": "",
             "GIT_CONFIG_GLOBAL": str(self.top / "gitconfig"), "GIT_ALLOW_PROTOCOL": "file:https",
             "npm_config_cache": str(self.top / "npm"), "npm_config_offline": "true", "npm_config_audit": "false",
             "npm_config_update_notifier": "false"}))
@@ -63,6 +77,13 @@ class Go(Page):
         clients.succeed("go", "build", "-o", "lead", cwd=self.folder)
         self.leads("./lead")
 
+    def test_the_pages_test_passes(self):
+        self.shows("A scheduled job", "go", "go/job/job.go")
+        self.shows("Test your program", "go", "go/job/job_test.go")
+        self.follow("Install")
+        shutil.copytree(self.clone / "docs/examples/go/job", self.folder / "job")
+        self.assertIn("--- PASS", clients.succeed("go", "test", "-vet=off", "-v", "./job", cwd=self.folder))
+
     def test_a_git_url_installs(self):
         shutil.copy(self.clone / "docs/examples/go/lock/main.go", self.folder)
         clients.succeed("go", "mod", "init", "report", cwd=self.folder)
@@ -91,6 +112,34 @@ class JavaScript(Page):
         self.assertTrue((self.folder / "node_modules/coord-client/index.d.ts").exists())
         self.leads("node", shutil.copy(self.clone / "docs/examples/js/lead.mjs", self.folder))
 
+    def install_with_the_pages_test(self):
+        self.shows("A scheduled job", "js", "js/job.cjs")
+        self.shows("Test your program", "js", "js/job.test.cjs")
+        self.follow("Install")
+        shutil.copy(self.clone / "docs/examples/js/job.cjs", self.folder)
+        shutil.copy(self.clone / "docs/examples/js/job.test.cjs", self.folder / "job.test.js")
+
+    def test_the_pages_test_passes_and_both_kinds_of_module_share_their_classes(self):
+        self.install_with_the_pages_test()
+        # Later versions of Node.js can require an ES module. Node.js 18 and Jest cannot.
+        older = "--no-experimental-require-module" if "require-module" in clients.succeed("node", "--help") else ""
+        self.assertIn("pass 1\n", clients.succeed("node", "--test", cwd=self.folder, NODE_OPTIONS=older))
+        (self.folder / "both.mjs").write_text(BOTH_KINDS)
+        self.assertEqual(clients.succeed("node", "both.mjs", cwd=self.folder), "true true\n")
+
+    @cell.full_only
+    def test_jest_and_typescript_load_the_package(self):
+        self.install_with_the_pages_test()
+        tools = self.top / "tools"
+        cell.run(["npm", "install", "--prefix", str(tools), "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier",
+                  "jest@29.7.0", "typescript@5.8.3"], 300, env=ONLINE, check=True)
+        self.assertIn("1 passed", clients.succeed(tools / "node_modules/.bin/jest", "--no-cache", cwd=self.folder))
+        for name in "typed.cts", "typed.mts", "typed.ts":
+            (self.folder / name).write_text(TYPED)
+        for module, *files in ("node16", "typed.cts", "typed.mts"), ("commonjs", "typed.ts"):
+            clients.succeed(tools / "node_modules/.bin/tsc", "--noEmit", "--strict", "--skipDefaultLibCheck", "--target", "es2022",
+                            "--module", module, *files, cwd=self.folder)
+
     def test_a_git_url_installs(self):
         clients.succeed("npm", "init", "--yes", cwd=self.folder)
         self.follow("From a git URL")
@@ -114,6 +163,12 @@ class Java(Page):
         shutil.copytree(self.clone / "docs/examples/java", self.folder / "src/main/java")
         clients.succeed(self.folder / "bin/mvn", "compile", cwd=self.folder)
         self.leads("java", *clients.SHORT_LIVED_JVM, "-cp", f"target/classes:{jar}.jar:{clients.GSON}", "Lead")
+        self.shows("A scheduled job", "java", "java/Job.java")
+        self.shows("Test your program", "java", "java-test/JobTest.java")
+        path = f"target/classes:{jar}.jar:{clients.GSON}:/usr/share/java/junit4.jar"
+        clients.succeed("javac", "-cp", path, "-d", "target/classes", self.clone / "docs/examples/java-test/JobTest.java", cwd=self.folder)
+        self.assertIn("OK (1 test)", clients.succeed("java", *clients.SHORT_LIVED_JVM, "-cp", path, "org.junit.runner.JUnitCore", "JobTest",
+                                                     cwd=self.folder))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,1 @@
+export { TestCell } from "./testing.cjs";
