@@ -20,6 +20,7 @@ add_library(coord_paxos STATIC
     record.c
     rollback.c
     space.c
+    stall.c
     start.c
     view.c
     walls.c

@@ -147,7 +147,8 @@ void start_first_step(struct paxos *p, struct paxos_effects *out);
 void health_on_announcement(struct paxos *p, uint64_t chosen);
 void health_on_progress(struct paxos *p);
 void health_on_accepted(struct leader_peer *peer, const struct message *m, int64_t trip_ns);
-uint32_t health_unlinked(const struct paxos *p); /* a mask */
+bool health_keeps_up(const struct paxos *p, uint32_t place); /* as its leader sees it */
+uint32_t health_unlinked(const struct paxos *p);             /* a mask */
 /* hello.c */
 static inline bool hello_admits(const struct paxos *p, uint32_t place)
 {

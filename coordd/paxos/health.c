@@ -1,4 +1,5 @@
-/* health.c - who counts towards the quorum (libcoord/base/fitness.h). It is only shown. */
+/* health.c - who counts towards the quorum (libcoord/base/fitness.h). It is shown, and it guides
+ * the choice of an heir. */
 #include "coordd/paxos/core.h"
 
 _Static_assert((int)PAXOS_MEMBERS_MAX <= FITNESS_MEMBERS_MAX, "a mesh has a bit for each place");
@@ -29,6 +30,11 @@ void health_on_accepted(struct leader_peer *peer, const struct message *m, int64
     histogram_add(&peer->round_trips, trip_ns);
     /* It falls at once and rises slowly, so that one late answer does not make a link slow. */
     peer->trip_ns = ns_min(trip_ns, peer->trip_ns + (trip_ns - peer->trip_ns) / TRIP_RISE_SAMPLES);
+}
+
+bool health_keeps_up(const struct paxos *p, uint32_t place)
+{
+    return p->leader.peers[place].fitness == FITNESS_COUNTS && !stall_is_slow(p, place);
 }
 
 uint32_t health_unlinked(const struct paxos *p)

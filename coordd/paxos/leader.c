@@ -25,12 +25,12 @@ static int64_t answered_since(const struct paxos *p)
 }
 
 /* What followers need to hear to be content: a quorum answers, and things get
- * chosen. A new leader is given one lease to get there. */
+ * chosen as far as the disks allow. A new leader is given one lease to get there. */
 static bool healthy(const struct paxos *p)
 {
     const struct leader *l = &p->leader;
 
-    if (p->stopped || p->now_ns - l->progress_ns > lease_ns(p) * LEADER_STALL_LEASES / 2)
+    if (p->stopped || stall_length_ns(p) > lease_ns(p) * LEADER_STALL_LEASES / 2)
         return false;
     return p->now_ns - l->began_ns < lease_ns(p) || p->now_ns - answered_since(p) < lease_ns(p);
 }
@@ -42,7 +42,7 @@ void leader_propose(struct paxos *p, uint32_t kind, struct blob *value, struct p
     struct leader *l = &p->leader;
 
     if (l->next_slot == p->acceptor.chosen + 1)
-        l->progress_ns = p->now_ns; /* nothing was outstanding until now */
+        stall_on_progress(p); /* nothing was outstanding until now */
     acceptor_accept(&p->acceptor, l->next_slot, kind, value, out);
     l->next_slot++;
     l->dirty = true;
@@ -140,6 +140,7 @@ void leader_clear_place(struct paxos *p, uint32_t place, uint64_t held)
     *peer = (struct leader_peer){.listed_ns = p->now_ns};
     peer->answered_ns = peer->granted_ns = peer->cut_told_ns = LEADER_LONG_AGO_NS;
     peer->firm_until_ns = LEADER_LONG_AGO_NS;
+    peer->stall = (struct stall_peer){.owed_ns = NEVER_NS, .stored_ns = LEADER_LONG_AGO_NS};
     flow_init(&peer->flow, held, p->now_ns);
 }
 
@@ -164,7 +165,8 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
     l->ballot = r->ballot;
     l->next_slot = chosen + 1;
     l->last_slot = UINT64_MAX;
-    l->began_ns = l->progress_ns = p->now_ns;
+    l->began_ns = p->now_ns;
+    l->stall = (struct stall){.chosen_ns = p->now_ns, .excused_ns = LEADER_LONG_AGO_NS};
     p->election.happy_until_ns = p->now_ns + lease_ns(p);
     p->election.patience = 0;
     p->election.rival_ns = p->distances.leader_ns = 0;
@@ -316,9 +318,12 @@ static uint64_t room_of(const struct paxos *p, uint32_t mask)
 
 static void advance_peers(struct paxos *p, uint32_t mask, const struct message *sent)
 {
-    for (uint32_t i = 0; i < p->membership.places; i++)
-        if ((mask >> i & 1) != 0)
-            flow_on_sent(&p->leader.peers[i].flow, sent, p->now_ns);
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        if ((mask >> i & 1) == 0)
+            continue;
+        flow_on_sent(&p->leader.peers[i].flow, sent, p->now_ns);
+        stall_on_sent(p, i);
+    }
 }
 
 /* What is no longer in memory is read for one member at a time. */
@@ -456,7 +461,7 @@ static void count(struct paxos *p, struct paxos_effects *out)
     each[p->membership.self] = acceptor_held_durable(&p->acceptor);
     chosen = quorum_accepted_through(&p->membership.quorums, each);
     if (chosen > p->acceptor.chosen) {
-        l->progress_ns = p->now_ns;
+        stall_on_progress(p);
         learner_advance(p, chosen);
         rollback_on_chosen(p, out);
     }
@@ -493,11 +498,14 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
          * from another. */
         peer->held = m->held > peer->held ? m->held : peer->held;
         flow_on_held(&peer->flow, m->held, p->config.lease_ms, p->config.heartbeat_ms, p->now_ns);
+        stall_on_held(p, from);
         l->dirty = true;
     }
     rollback_on_accepted(p, from, m);
-    if (m->gap && m->held < l->next_slot && flow_on_gap(&peer->flow, m->held, m->round))
+    if (m->gap && m->held < l->next_slot && flow_on_gap(&peer->flow, m->held, m->round)) {
+        stall_on_lost(p, from);
         l->dirty = true;
+    }
     count(p, out);
 }
 
@@ -521,7 +529,7 @@ static void send_read(struct paxos *p, uint32_t index, const struct paxos_event 
                          bytes < flow_room_bytes(flow) && message_add(m, &e->entries[k]);
          k++)
         bytes += e->entries[k].value->length;
-    flow_on_sent(flow, m, p->now_ns);
+    advance_peers(p, 1u << index, m);
 }
 
 bool leader_on_read(struct paxos *p, const struct paxos_event *e, struct paxos_effects *out)
@@ -556,6 +564,7 @@ void leader_on_link(struct paxos *p, uint32_t from, bool up, struct paxos_effect
         p->leader.heartbeat_at_ns = p->now_ns;
     peer->granting = false;
     flow_on_link(&peer->flow, peer->held, p->now_ns);
+    stall_on_lost(p, from);
     distance_on_fastest(p);
     p->leader.dirty = true;
 }
@@ -564,13 +573,8 @@ void leader_tick(struct paxos *p, struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
     int64_t heard_ns = ns_max(answered_since(p), l->began_ns);
-    bool idle = l->next_slot == p->acceptor.chosen + 1;
 
-    if (idle)
-        l->progress_ns = p->now_ns;
-    if (p->now_ns - heard_ns > lease_ns(p) * LEADER_DEAF_LEASES ||
-        p->now_ns - l->progress_ns > lease_ns(p) * LEADER_STALL_LEASES ||
-        p->now_ns - p->disk_ns > lease_ns(p) * LEADER_STALL_LEASES) {
+    if (stall_tick(p) || p->now_ns - heard_ns > lease_ns(p) * LEADER_DEAF_LEASES) {
         paxos_effects_note(out, PAXOS_NOTE_STALLED, p->config.self);
         if (paxos_in_contact(p, p->now_ns)) {
             relinquish(p, 0, out);

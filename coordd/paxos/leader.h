@@ -14,12 +14,13 @@
 #include "coordd/paxos/flow.h"
 #include "coordd/paxos/lease.h"
 #include "coordd/paxos/membership.h"
+#include "coordd/paxos/stall.h"
 #include "libcoord/base/histogram.h"
 
 enum {
     LEADER_ROUNDS = 512,     /* rounds whose sending times are remembered */
     LEADER_ROUND_MIN_MS = 2, /* a round is shared by what is sent within this time */
-    LEADER_STALL_LEASES = 4, /* without getting on: step down */
+    LEADER_STALL_LEASES = 4, /* without getting on, if another would: step down */
     LEADER_DEAF_LEASES = 2,  /* without a quorum's answers: step down */
 };
 
@@ -28,6 +29,7 @@ enum {
 
 struct leader_peer {
     struct flow flow;
+    struct stall_peer stall;
     uint64_t held; /* durable there: chosen or accepted in this ballot; 0: not known */
     bool granting; /* its last answer granted the lease */
     uint64_t answered_round;
@@ -53,7 +55,7 @@ struct leader {
     bool opening;         /* an entry of the founding is proposed, not applied */
     int64_t began_ns;
     struct leader_lease lease;
-    int64_t progress_ns; /* when something was last chosen, or nothing was outstanding */
+    struct stall stall;
     int64_t heartbeat_at_ns;
     uint64_t round;   /* the latest */
     bool fresh_round; /* the next message begins one, however short the last */

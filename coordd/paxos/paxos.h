@@ -147,6 +147,7 @@ struct paxos_peer {
     /* Only a leader knows the rest. */
     bool alive; /* linked, and answered within two leases */
     bool ready; /* ... has its state, room on disk, and is at most PAXOS_READY_SLOTS behind */
+    bool lags;  /* its disk is slow, or it says that it does not count towards the quorum */
     bool low;
     int64_t silent_ns;                   /* in this reign, or since its link went down */
     int64_t as_of_ns;                    /* silent_ns counts up to this, the last step */
@@ -259,6 +260,9 @@ uint64_t paxos_state_bytes_max(const struct paxos *p);
 void paxos_set_state_bytes_max(struct paxos *p, uint64_t bytes); /* this member's own */
 /* Of a leader: why this other member cannot take over now, as a constant; NULL if it can. */
 const char *paxos_why_no_heir(const struct paxos *p, uint32_t member);
+/* Of a leader: its own disk hangs, and it needs an entry to see whether the others' do (stall.h).
+ */
+bool paxos_wants_trial(const struct paxos *p);
 /* Of a leader: its own disk has been full for a while, and another should lead. */
 bool paxos_should_yield(const struct paxos *p);
 /* It does. */

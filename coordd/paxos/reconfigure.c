@@ -161,6 +161,7 @@ static void describe_follower(const struct paxos *p, uint32_t place, struct paxo
     ret->silent_ns = p->now_ns - silent_since_ns(p, place);
     ret->as_of_ns = p->now_ns;
     ret->low = peer->low;
+    ret->lags = !health_keeps_up(p, place);
     ret->round_trips = &peer->round_trips;
     ret->trip_ns = peer->trip_ns;
     ret->behind = p->acceptor.chosen > peer->held ? p->acceptor.chosen - peer->held : 0;

@@ -91,6 +91,8 @@ const char *paxos_why_no_heir(const struct paxos *p, uint32_t member)
         ns_min(p->leader.lease.granted_ns, p->now_ns) - known->answered_ns - ms_to_ns(HEIR_LAG_MS) >
             known->flow.fastest_ns)
         return "it does not answer the leader";
+    if (stall_is_stuck(p, (uint32_t)(known - p->leader.peers)))
+        return "its disk is slow or full";
     if (!peer.ready)
         return "it has not caught up with the leader";
     return known->granting ? NULL : "it has just started, or is stopping";
@@ -117,31 +119,37 @@ static bool is_preferred(const struct paxos *p, uint32_t index, uint32_t other)
     return is_much_nearer(a, b) || (!is_much_nearer(b, a) && a->held >= b->held);
 }
 
-/* The best linked successor: its index, or the number of members if there is none. Disk space
- * counts first, then whether it can lead soon, then is_preferred. */
-static uint32_t heir(const struct paxos *p, uint32_t among, bool *ret_space)
+/* A member whose disk is stuck cannot even stand. Among the others disk space counts first, then
+ * whether they can lead soon, then whether they keep up. */
+static uint32_t rank_of(const struct paxos *p, uint32_t index)
+{
+    if (stall_is_stuck(p, index))
+        return 0;
+    return 1 + 4u * told_of_space(p, index) + 2u * can_lead_soon(p, index) +
+           health_keeps_up(p, index);
+}
+
+/* The best linked successor, by rank and then by is_preferred: its index, or the number of members
+ * if there is none. */
+static uint32_t heir(const struct paxos *p, uint32_t among)
 {
     uint32_t count = p->membership.places, best = count, best_rank = 0;
 
-    *ret_space = false;
     for (uint32_t i = 0; i < count; i++) {
-        bool space = told_of_space(p, i);
-        uint32_t rank = 2u * space + can_lead_soon(p, i);
+        uint32_t rank = rank_of(p, i);
 
         if (i == p->membership.self || ((p->up_mask & among) >> i & 1) == 0 || rank < best_rank ||
             (rank == best_rank && best != count && !is_preferred(p, i, best)))
             continue;
         best = i;
         best_rank = rank;
-        *ret_space = space;
     }
     return best;
 }
 
 uint32_t leader_heir(const struct paxos *p, uint32_t among)
 {
-    bool space;
-    uint32_t index = heir(p, among, &space);
+    uint32_t index = heir(p, among);
 
     return index < p->membership.places ? p->membership.ids[index] : 0;
 }
@@ -151,15 +159,15 @@ uint32_t leader_heir(const struct paxos *p, uint32_t among)
 bool paxos_should_yield(const struct paxos *p)
 {
     int64_t least_ns = ms_to_ns(LOW_YIELD_MS);
-    bool space;
+    uint32_t index;
 
     if (p->role != PAXOS_LEADER || !p->leader.established || !p->low || paxos_short_of_space(p) ||
         p->now_ns - p->low_ns < least_ns || p->now_ns - p->leader.began_ns < least_ns ||
         (p->yielded_ns != LEADER_LONG_AGO_NS &&
          p->now_ns - p->yielded_ns < ms_to_ns(LOW_YIELD_AGAIN_MS)))
         return false;
-    (void)heir(p, p->membership.quorums.voters, &space);
-    return space;
+    index = heir(p, p->membership.quorums.voters);
+    return index < p->membership.places && told_of_space(p, index) && !stall_is_slow(p, index);
 }
 
 void paxos_yields(struct paxos *p)

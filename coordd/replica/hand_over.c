@@ -28,6 +28,9 @@ void hand_over_tick(struct replica *r)
         begin_by_itself(r);
     if (r->service.handing_over)
         service_queue_hand_over(&r->service);
+    else if (r->service.leading && paxos_wants_trial(r->paxos) &&
+             batch_queue_first(&r->service.queue) == NULL)
+        (void)service_reserve_slot(&r->service);
 }
 
 void hand_over_finish(struct replica *r)

@@ -40,6 +40,7 @@ static void take_survey(const struct replica *r, struct member_survey *s)
         s->alive |= (uint32_t)peer.alive << i;
         s->ready |= (uint32_t)peer.ready << i;
         s->disk_low |= (uint32_t)peer.low << i;
+        s->lagging |= (uint32_t)peer.lags << i;
         s->levels[i] = peer.level;
         s->level_since_ns[i] = peer.level_since_ns;
         s->silent_ms[i] = (uint64_t)(peer.silent_ns / NS_PER_MS);
@@ -304,7 +305,7 @@ void member_admin_set_displaced(struct engine *e, bool displaced)
 /* Another moved member may be displaced too and hand back, so it is tried last, and rarely. */
 static void yield_to_reachable(struct replica *r, const struct member_survey *s)
 {
-    uint32_t fit = cell_mask(s->list, MEMBER_VOTER) & s->ready & ~s->disk_low;
+    uint32_t fit = cell_mask(s->list, MEMBER_VOTER) & s->ready & ~s->disk_low & ~s->lagging;
     const struct cell_member *heir = NULL;
 
     for (int i = 0; i < CELL_MEMBERS_MAX; i++)

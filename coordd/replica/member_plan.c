@@ -238,7 +238,8 @@ uint32_t member_preferred_leader(const struct member_survey *s)
         const struct cell_member *m = &s->list->members[i];
 
         if (m->priority > best->priority && m->role == MEMBER_VOTER && m->pending == PENDING_NONE &&
-            member_in(s->ready & ~s->disk_low, i) && member_successor(s->list, m->id) < 0)
+            member_in(s->ready & ~s->disk_low & ~s->lagging, i) &&
+            member_successor(s->list, m->id) < 0)
             best = m;
     }
     return best->id == s->self ? 0 : best->id;

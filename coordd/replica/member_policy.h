@@ -41,7 +41,7 @@ struct member_survey {
     uint32_t program_level, stored_level;
     bool level_hold;
     struct listed_seats seats;
-    uint32_t linked, alive, ready, disk_low;
+    uint32_t linked, alive, ready, disk_low, lagging;
     uint32_t levels[CELL_MEMBERS_MAX]; /* of their programs; 0: not connected */
     int64_t level_since_ns[CELL_MEMBERS_MAX];
     uint64_t silent_ms[CELL_MEMBERS_MAX];

@@ -1,7 +1,7 @@
 /* fitness.h - when a member counts towards the quorum, and how many failures a cell tolerates.
  *
- * Each member judges itself. /readyz, status, doctor and the metrics show that verdict, and no
- * rule of consensus depends on it. Pure. */
+ * Each member judges itself. /readyz, status, doctor and the metrics show that verdict, and a
+ * leader uses it to judge who could succeed it. Safety does not depend on it. Pure. */
 #ifndef COORD_BASE_FITNESS_H
 #define COORD_BASE_FITNESS_H
 

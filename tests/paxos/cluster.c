@@ -2,6 +2,8 @@
 #include "tests/paxos/cluster.h"
 
 #include <CUnit/CUnit.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -391,6 +393,18 @@ static void deliver_all(struct cluster *c)
     }
 }
 
+/* As the replica does. The value names the ballot. */
+static void propose_trial(struct cluster *c, int i)
+{
+    const struct paxos *p = c->machines[i].paxos;
+    char value[32];
+
+    if (p == NULL || !paxos_wants_trial(p))
+        return;
+    (void)snprintf(value, sizeof value, "%" PRIu64 " trial", paxos_ballot(p));
+    CHECK(cluster_propose(c, i, value));
+}
+
 void cluster_run(struct cluster *c, int ms)
 {
     for (int t = 0; t < ms; t++) {
@@ -404,6 +418,7 @@ void cluster_run(struct cluster *c, int ms)
             sync_disk(c, i);
             if (c->machines[i].paxos != NULL && paxos_wake_at(c->machines[i].paxos) <= c->now_ns)
                 cluster_step(c, i, &e);
+            propose_trial(c, i);
         }
     }
 }

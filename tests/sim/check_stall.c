@@ -12,15 +12,26 @@ enum {
     SETTLE_MS = 5000, /* after healing */
     SUCCESSORS_MAX = 3, /* from then on */
     LATE_MS = 100,      /* until it looks */
+    NOTICE_LEASES = 3,  /* a leader knows of disks that have been slow for so long */
 };
 
-/* Messages and commits take a small part of a lease, and nobody asks for another leader. */
-static bool is_steady(const struct swarm *w)
+static int64_t lease_ns(const struct swarm *w)
 {
-    uint64_t lease_us = 1000 * (uint64_t)(w->lease_ms == 0 ? LEASE_MS_DEFAULT : w->lease_ms);
+    return ms_to_ns(w->lease_ms == 0 ? LEASE_MS_DEFAULT : w->lease_ms);
+}
+
+/* Messages and commits take less than this part of a lease. */
+static bool is_quick(const struct swarm *w, int64_t part)
+{
     uint64_t slowest_us = (uint64_t)w->delay_us + w->delay_spread_us + w->commit_us +
                           w->commit_spread_us + w->slow_log_us;
-    return w->wild_clocks == 0 && w->weight_step_down == 0 && slowest_us < lease_us / 8;
+    return w->wild_clocks == 0 && (int64_t)slowest_us * NS_PER_US < lease_ns(w) / part;
+}
+
+/* ... and nobody asks for another leader. */
+static bool is_steady(const struct swarm *w)
+{
+    return is_quick(w, 8) && w->weight_step_down == 0;
 }
 
 /* On a full link the new voters may fall behind during each attempt. The leader then postpones the
@@ -50,14 +61,67 @@ void check_successor(struct sim *s)
                      s->successors, (s->now_ns - s->healed_ns) / NS_PER_MS);
 }
 
+static bool loses_messages(const struct sim *s)
+{
+    const struct swarm *w = &s->swarm;
+    return w->width_bytes_ms != 0 ||
+           (!s->net.calm && (w->loss_ppm != 0 || w->tail_ppm != 0 || w->reorder_ppm != 0));
+}
+
+/* Nothing keeps it from storing promptly what this leader sends. */
+static bool is_sound(const struct sim *s, const struct server *leader, const struct server *n)
+{
+    return server_is_up(n) && !server_is_paused(n) && !n->disk_full && !n->view.lost &&
+           n->view.leader == leader->id && n->disk.durable.promised == leader->view.ballot &&
+           (n->disk.committing == 0 || s->now_ns - n->disk_spoke_ns < lease_ns(&s->swarm) / 3) &&
+           net_reaches(&s->net, n->index, leader->index) &&
+           net_reaches(&s->net, leader->index, n->index);
+}
+
+/* `ids` has a bit for each id. */
+static bool is_majority(const struct sim *s, uint32_t ids)
+{
+    uint32_t voters = s->truth.configurations[s->truth.list.configuration].voters_mask;
+    return 2 * mask_count(ids & voters) > mask_count(voters);
+}
+
 void check_stall(struct sim *s, const struct server *n)
 {
-    int64_t lease_ns = ms_to_ns(s->swarm.lease_ms == 0 ? LEASE_MS_DEFAULT : s->swarm.lease_ms);
-    int64_t most_ns = LEASES_MAX * lease_ns / PPM * (PPM + s->swarm.rate_ppm) + ms_to_ns(LATE_MS);
-    if (s->swarm.wild_clocks != 0 || server_is_paused(n) || !n->view.serving)
+    int64_t most_ns =
+        LEASES_MAX * lease_ns(&s->swarm) / PPM * (PPM + s->swarm.rate_ppm) + ms_to_ns(LATE_MS);
+    bool is_judged = is_quick(&s->swarm, 3) && !server_is_paused(n) && !loses_messages(s);
+    uint32_t sound = 0;
+
+    if (!n->view.serving)
         return;
-    if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns)
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        struct server *other = &s->servers[i];
+        if (!is_judged || other == n || !is_sound(s, n, other))
+            other->troubled_ns = s->now_ns;
+        sound |= (uint32_t)(s->now_ns - other->troubled_ns > most_ns) << other->id;
+    }
+    if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns && is_majority(s, sound))
         journal_fail(&s->journal, VERDICT_LIVENESS,
-                     "member %" PRIu32 " leads, but its log has not moved for %" PRId64 " ms",
+                     "member %" PRIu32 " leads, but its log has not moved for %" PRId64
+                     " ms, and a majority is sound (ST2)",
                      n->id, (s->now_ns - n->disk_spoke_ns) / NS_PER_MS);
+}
+
+void check_stays(struct sim *s, const struct server *n)
+{
+    int64_t known_ns = s->now_ns - NOTICE_LEASES * lease_ns(&s->swarm);
+    uint32_t quick = 0;
+
+    if (s->swarm.slow_syncs_every_ms == 0)
+        return;
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        const struct server *other = &s->servers[i];
+        bool is_slow =
+            other->slow_syncs.since_ns < known_ns && s->now_ns < other->slow_syncs.until_ns;
+        quick |= (uint32_t)(other != n && !is_slow) << other->id;
+    }
+    if (!is_majority(s, quick))
+        journal_fail(&s->journal, VERDICT_LIVENESS,
+                     "member %" PRIu32 " has stopped leading, but no other would do better (ST1)",
+                     n->id);
 }

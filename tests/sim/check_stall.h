@@ -1,12 +1,16 @@
-/* check_stall.h - a leader whose log stands still does not go on to lead: its reads
- * would be right, but nobody could write, and nobody else would be elected. */
+/* check_stall.h - the leader stays if no other would do better, and only then (C25, C26).
+ *
+ * The checks look at the simulated disks and links, and not at what the leader thinks of them. */
 #ifndef TESTS_SIM_CHECK_STALL_H
 #define TESTS_SIM_CHECK_STALL_H
 
 struct sim;
 struct server;
 
+/* At each tick: a leader whose log stands still does not lead on beside a sound majority. */
 void check_stall(struct sim *s, const struct server *n);
+/* It has stopped serving. If only disks are slow, a majority of the others' must not be. */
+void check_stays(struct sim *s, const struct server *n);
 /* Another leads now. Where nothing is wrong, that does not go on and on. */
 void check_successor(struct sim *s);
 

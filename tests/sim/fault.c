@@ -133,6 +133,24 @@ static void stall(struct sim *s)
             n->stalled_until_ns[i] = ns_max(n->stalled_until_ns[i], s->now_ns + length);
 }
 
+/* Shared storage is in trouble: most disks slow down together, and return one by one. */
+static void slow_syncs(struct sim *s)
+{
+    uint32_t sync_ms = s->swarm.slow_sync_ms;
+    bool hits_all = prng_chance(&s->fault_random, 1, 2);
+    s->journal.counts[COUNT_SLOW_SYNCS]++;
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        struct server *n = &s->servers[i];
+        if (s->now_ns < n->slow_syncs.until_ns ||
+            !(hits_all || prng_chance(&s->fault_random, 1, 2)))
+            continue;
+        journal_trace(&s->journal, "%" PRIu32 "'s syncs are slow", n->id);
+        n->slow_syncs.since_ns = s->now_ns;
+        n->slow_syncs.until_ns = s->now_ns + sim_around_ms(&s->fault_random, 2 * sync_ms);
+        n->slow_syncs.each_ns = sim_around_ms(&s->fault_random, sync_ms);
+    }
+}
+
 static void on_space(void *object, const struct queue_item *item)
 {
     struct server *n = object;
@@ -249,19 +267,21 @@ static fault *const faults[] = {crash,
                                 flip,
                                 operator_command,
                                 fault_outage,
-                                fault_program};
+                                fault_program,
+                                slow_syncs};
 enum { FAULT_KINDS = sizeof(faults) / sizeof(faults[0]) };
 
 static uint32_t mean_of(const struct swarm *w, uint32_t kind)
 {
     const uint32_t means[FAULT_KINDS] = {
-        w->crash_every_ms,     w->power_every_ms,        w->blackout_every_ms,
-        w->pause_every_ms,     w->client_pause_every_ms, w->client_crash_every_ms,
-        w->cut_every_ms,       w->client_cut_every_ms,   w->flap_every_ms,
-        w->stall_every_ms,     w->full_every_ms,         w->turn_every_ms,
-        w->wall_jump_every_ms, w->slow_every_ms,         w->rot_every_ms,
-        w->sync_fail_every_ms, w->leap_every_ms,         w->flip_every_ms,
-        w->command_every_ms,   w->outage_every_ms,       w->program_every_ms,
+        w->crash_every_ms,      w->power_every_ms,        w->blackout_every_ms,
+        w->pause_every_ms,      w->client_pause_every_ms, w->client_crash_every_ms,
+        w->cut_every_ms,        w->client_cut_every_ms,   w->flap_every_ms,
+        w->stall_every_ms,      w->full_every_ms,         w->turn_every_ms,
+        w->wall_jump_every_ms,  w->slow_every_ms,         w->rot_every_ms,
+        w->sync_fail_every_ms,  w->leap_every_ms,         w->flip_every_ms,
+        w->command_every_ms,    w->outage_every_ms,       w->program_every_ms,
+        w->slow_syncs_every_ms,
     };
     return means[kind];
 }
@@ -321,6 +341,7 @@ void fault_heal(struct sim *s)
         n->disk_full = n->disk_scarce = false;
         server_space_changed(n);
         memset(n->stalled_until_ns, 0, sizeof(n->stalled_until_ns));
+        n->slow_syncs.until_ns = 0;
         n->doom = SERVER_NEVER;
         n->pauses_in_step = false;
         n->failing_syncs = 0;

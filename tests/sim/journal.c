@@ -53,6 +53,7 @@ static const char *const count_names[COUNT_KINDS] = {
     [COUNT_DEATHS_REPORTED] = "reports of witnesses",
     [COUNT_AGED_CELLS] = "cells that are weeks old",
     [COUNT_DISK_STALLS] = "disk stalls",
+    [COUNT_SLOW_SYNCS] = "times that shared storage was slow",
     [COUNT_REVOCATION_LISTS] = "revocation lists",
     [COUNT_DISK_FULL] = "full disks",
     [COUNT_ALL_FULL] = "all disks full",

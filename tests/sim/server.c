@@ -294,6 +294,8 @@ static void look(struct server *n)
         s->journal.counts[COUNT_LEADER_CHANGES]++;
         check_successor(s);
     }
+    if (n->was_serving && !n->view.serving)
+        check_stays(s, n);
     n->was_serving = n->view.serving;
 }
 

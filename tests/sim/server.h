@@ -84,7 +84,11 @@ struct server {
     uint32_t slow_log_us, slow_state_us;    /* more than other servers' at most */
     int64_t stalled_until_ns[SERVER_FILES]; /* by file */
     int64_t disk_spoke_ns; /* when its log last said something, or was owed nothing */
-    bool is_sick;          /* from healing on it is one of those that fail */
+    int64_t troubled_ns;   /* when it last was no sound follower of the leader (check_stall.c) */
+    struct {
+        int64_t since_ns, until_ns, each_ns; /* of its log */
+    } slow_syncs;
+    bool is_sick; /* from healing on it is one of those that fail */
     bool was_serving, was_lost;
     bool lacks_lease;   /* all that its last step sends to clients was decided without the lease */
     bool flipped;       /* its state may be wrong: what it is, is not judged */

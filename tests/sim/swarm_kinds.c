@@ -266,3 +266,23 @@ void swarm_old_age(struct swarm *s, struct prng *p)
     s->weight_step_down += between(p, 1, 10);
     s->weight_lock += 10;
 }
+
+/* Syncs take from 1.5 leases to 10 s. The servers have no other fault, so only the disks can be
+ * the reason for a change of leader. */
+void swarm_slow_storage(struct swarm *s, struct prng *p)
+{
+    s->lease_ms = often(p, 70) ? 350 : between(p, 350, 1000);
+    s->slow_sync_ms = spread(p, 3 * s->lease_ms, 6700);
+    s->slow_syncs_every_ms = between(p, 2000, 8000);
+    s->faults_from_start = s->dead_at_end = s->weight_step_down = s->age_days = 0;
+    s->crash_every_ms = s->power_every_ms = s->blackout_every_ms = s->pause_every_ms = 0;
+    s->crash_at_checkpoint_ppm = s->sync_fail_every_ms = s->rot_every_ms = s->flip_every_ms = 0;
+    s->cut_every_ms = s->flap_every_ms = s->stall_every_ms = s->full_every_ms = 0;
+    s->loss_ppm = s->tail_ppm = s->reorder_ppm = s->slow_log_us = 0;
+    s->delay_us = spread(p, 50, 10000);
+    s->delay_spread_us = spread(p, 50, 10000);
+    s->commit_us = spread(p, 20, 5000);
+    s->commit_spread_us = spread(p, 20, 10000);
+    if (often(p, 30)) /* the cell is often idle */
+        s->think_ms = between(p, 100, 300);
+}

@@ -4,6 +4,7 @@
  *   read    state.db cannot be read behind its first page: EIO
  *   hang    fsync and fdatasync do not return
  *   slow    fsync and fdatasync take 150 ms
+ *   crawl   ... take 3 s, or until the fault ends
  *   backup  writes behind the first MiB of a file named *.partial do not return
  *   quota   no file gets another block: EDQUOT
  * If COORD_FAILING_ONLY is set, this holds only for files whose path contains it. */
@@ -26,6 +27,7 @@ enum {
     LINK_BYTES = 64,
     WISH_BYTES = 16,
     SLOW_US = 150000,
+    CRAWL_US = 3000000,
     HANG_POLL_US = 20000
 };
 
@@ -109,6 +111,8 @@ __attribute__((visibility("default"))) int fallocate(int fd, int mode, off_t off
 static int sync_after_hang(int fd, const char *function)
 {
     while (wants(fd, "hang"))
+        usleep(HANG_POLL_US);
+    for (int us = 0; us < CRAWL_US && wants(fd, "crawl"); us += HANG_POLL_US)
         usleep(HANG_POLL_US);
     if (wants(fd, "slow"))
         usleep(SLOW_US);

@@ -1,0 +1,136 @@
+/* stall.c - see stall.h. */
+#include "coordd/paxos/stall.h"
+
+#include "coordd/paxos/core.h"
+
+static int64_t lease_ns(const struct paxos *p)
+{
+    return ms_to_ns(p->config.lease_ms);
+}
+
+static bool is_idle(const struct paxos *p)
+{
+    return p->leader.next_slot == p->acceptor.chosen + 1;
+}
+
+/* ---- timing the followers ---- */
+
+static bool is_overdue(const struct paxos *p, const struct leader_peer *peer)
+{
+    int64_t trip_ns = peer->flow.fastest_ns == NEVER_NS ? 0 : peer->flow.fastest_ns;
+
+    return p->now_ns - lease_ns(p) - trip_ns > peer->stall.owed_ns;
+}
+
+void stall_on_sent(struct paxos *p, uint32_t place)
+{
+    struct leader_peer *peer = &p->leader.peers[place];
+
+    if (peer->flow.next > peer->held + 1) /* after a restart it is also sent what it has */
+        peer->stall.owed_ns = ns_min(peer->stall.owed_ns, p->now_ns);
+}
+
+void stall_on_lost(struct paxos *p, uint32_t place)
+{
+    p->leader.peers[place].stall.owed_ns = NEVER_NS;
+}
+
+void stall_on_held(struct paxos *p, uint32_t place)
+{
+    struct leader_peer *peer = &p->leader.peers[place];
+
+    peer->stall.was_slow = is_overdue(p, peer);
+    peer->stall.stored_ns = p->now_ns;
+    peer->stall.owed_ns = peer->flow.next > peer->held + 1 ? p->now_ns : NEVER_NS;
+}
+
+bool stall_is_stuck(const struct paxos *p, uint32_t place)
+{
+    const struct leader_peer *peer = &p->leader.peers[place];
+
+    return is_overdue(p, peer) || peer->fitness == FITNESS_DISK_HUNG ||
+           peer->fitness == FITNESS_DISK_FULL;
+}
+
+bool stall_is_slow(const struct paxos *p, uint32_t place)
+{
+    const struct stall_peer *stall = &p->leader.peers[place].stall;
+
+    return stall_is_stuck(p, place) ||
+           (stall->was_slow && p->now_ns - stall->stored_ns < ms_to_ns(STALL_SLOW_MS));
+}
+
+/* ---- judging ---- */
+
+/* It lacks entries that this leader cannot read, so it has no chance to show that it is quick. */
+static bool is_sent_nothing(const struct paxos *p, const struct leader_peer *peer)
+{
+    return peer->held + 1 < p->leader.next_slot && peer->stall.owed_ns == NEVER_NS;
+}
+
+/* Could a quorum get on under another leader? A follower that answers counts if it is not slow, and
+ * has stored something since `stored_ns`. A silent one may be cut off from this leader alone: it
+ * counts if a follower that answers has a link to it. */
+static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
+{
+    uint32_t able = 0, answering = 1u << p->membership.self, linked = 0;
+
+    if (p->now_ns - p->disk_ns <= lease_ns(p))
+        able = 1u << p->membership.self;
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        const struct leader_peer *peer = &p->leader.peers[i];
+
+        if (i == p->membership.self ||
+            p->now_ns - peer->answered_ns > lease_ns(p) * LEADER_DEAF_LEASES)
+            continue;
+        answering |= 1u << i;
+        linked |= ~peer->unlinked;
+        if (!(is_sent_nothing(p, peer) ? stall_is_stuck(p, i) : stall_is_slow(p, i)) &&
+            peer->stall.stored_ns >= stored_ns)
+            able |= 1u << i;
+    }
+    return quorum_accepted(&p->membership.quorums, able | (linked & ~answering));
+}
+
+/* After a stall of all disks, the leader's own gets the full time to return. */
+static int64_t own_disk_silent_since_ns(const struct paxos *p)
+{
+    return ns_max(p->disk_ns, p->leader.stall.excused_ns);
+}
+
+/* What the followers stored earlier says nothing: their disks may have slowed down with this one.
+ */
+static int64_t trial_begins_ns(const struct paxos *p)
+{
+    return own_disk_silent_since_ns(p) + lease_ns(p) * LEADER_STALL_LEASES / 2;
+}
+
+bool paxos_wants_trial(const struct paxos *p)
+{
+    return p->role == PAXOS_LEADER && p->now_ns > trial_begins_ns(p) && is_idle(p) &&
+           paxos_can_propose(p) && !another_would_do_better(p, trial_begins_ns(p));
+}
+
+void stall_on_progress(struct paxos *p)
+{
+    p->leader.stall.chosen_ns = p->now_ns;
+}
+
+int64_t stall_length_ns(const struct paxos *p)
+{
+    return p->now_ns - ns_max(p->leader.stall.chosen_ns, p->leader.stall.excused_ns);
+}
+
+bool stall_tick(struct paxos *p)
+{
+    struct stall *stall = &p->leader.stall;
+    int64_t most_ns = lease_ns(p) * LEADER_STALL_LEASES;
+
+    if (is_idle(p))
+        stall_on_progress(p);
+    else if (p->now_ns - stall->chosen_ns > lease_ns(p) &&
+             !another_would_do_better(p, LEADER_LONG_AGO_NS))
+        stall->excused_ns = p->now_ns;
+    return stall_length_ns(p) > most_ns || (p->now_ns - own_disk_silent_since_ns(p) > most_ns &&
+                                            another_would_do_better(p, trial_begins_ns(p)));
+}
