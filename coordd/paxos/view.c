@@ -232,7 +232,7 @@ const char *paxos_check(const struct paxos *p)
     for (uint32_t i = 0; p->role == PAXOS_LEADER && i < p->membership.places; i++) {
         const char *broken = flow_check(&p->leader.peers[i].flow);
 
-        if (broken != NULL)
+        if (broken != NULL && (p->membership.servers >> i & 1) != 0)
             return broken;
     }
     return check_configuration(p);
