@@ -135,7 +135,10 @@ static void land(struct flow *f, uint64_t slot)
     while (f->anchor < slot && f->anchor + 1 < f->next)
         f->flight_bytes -= f->lengths[++f->anchor % FLOW_RING];
     f->anchor = higher(f->anchor, slot);
-    f->next = higher(f->next, f->anchor + 1);
+    if (f->next <= f->anchor) {
+        f->next = f->anchor + 1;
+        f->read_token = 0; /* it would wait for this disk to read what it has */
+    }
 }
 
 /* Of the `before` bytes that filled a window, some have landed. In each round trip the window of

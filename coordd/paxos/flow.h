@@ -60,7 +60,7 @@ struct flow {
     int64_t progress_ns;         /* when held last rose, or nothing was outstanding */
     int64_t arrived_ns;  /* when it first answered what left after that: links keep the order */
     bool probing;        /* it got on with nothing that was sent: one entry at a time */
-    uint64_t read_token; /* of a read of `next` from the storage, 0: none; a rewind voids it */
+    uint64_t read_token; /* of a read of `next` from the storage, 0: none; void when that moves */
 };
 
 /* The follower has every slot up to `held`. */

@@ -62,15 +62,10 @@ bool stall_is_slow(const struct paxos *p, uint32_t place)
 
 /* ---- judging ---- */
 
-/* It lacks entries that this leader cannot read, so it has no chance to show that it is quick. */
-static bool is_sent_nothing(const struct paxos *p, const struct leader_peer *peer)
-{
-    return peer->held + 1 < p->leader.next_slot && peer->stall.owed_ns == NEVER_NS;
-}
-
 /* Could a quorum get on under another leader? A follower that answers counts if it is not slow, and
- * has stored something since `stored_ns`. A silent one may be cut off from this leader alone: it
- * counts if a follower that answers has a link to it. */
+ * has stored something since `stored_ns`. A silent one counts if it is cut off from this leader,
+ * but not from a follower that answers. One that is linked and silent may be storing its promise.
+ */
 static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
 {
     uint32_t able = 0, answering = 1u << p->membership.self, linked = 0;
@@ -85,11 +80,10 @@ static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
             continue;
         answering |= 1u << i;
         linked |= ~peer->unlinked;
-        if (!(is_sent_nothing(p, peer) ? stall_is_stuck(p, i) : stall_is_slow(p, i)) &&
-            peer->stall.stored_ns >= stored_ns)
+        if (!stall_is_slow(p, i) && peer->stall.stored_ns >= stored_ns)
             able |= 1u << i;
     }
-    return quorum_accepted(&p->membership.quorums, able | (linked & ~answering));
+    return quorum_accepted(&p->membership.quorums, able | (linked & ~answering & ~p->up_mask));
 }
 
 /* After a stall of all disks, the leader's own gets the full time to return. */

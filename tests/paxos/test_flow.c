@@ -275,8 +275,10 @@ static void test_flow__entries_are_sent_again_only_when_a_later_round_was_answer
     CU_ASSERT_TRUE(flow_tick(f, HELD, w.now_ns));
     CU_ASSERT_EQUAL(f->next, HELD + 1);
     CU_ASSERT_EQUAL(fill(1), 1);
+    f->read_token = 1;
     answer(w.now_ns, HELD + 4);
     CU_ASSERT_EQUAL(f->next, HELD + 5);
+    CU_ASSERT_EQUAL(f->read_token, 0);
     CU_ASSERT_EQUAL(fill(1), FLOW_ENTRIES);
 }
 

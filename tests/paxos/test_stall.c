@@ -164,6 +164,7 @@ static void test_stall__a_dead_member_would_not_do_better_but_one_that_others_re
 
     found(3);
     c->machines[old].cut_mask = 1u << nth(2);
+    cluster_step(c, old, &(struct paxos_event){.kind = PAXOS_EVENT_LINK, .from = nth(2) + 1u});
     hang(LEADER);
     give_work(false);
     cluster_run(c, STALL_MS + 3 * LEASE_MS);
