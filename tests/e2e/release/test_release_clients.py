@@ -103,7 +103,7 @@ class JavaScript(Client, unittest.TestCase):
     def test_its_types_are_kept(self):
         """The compiler judges: what a program passes is still taken, and what it gets still has all members."""
         types = (self.old / "index.d.ts").read_text()
-        lines = ['import * as Old from "./old";', 'import * as New from "./new";', "export const all: typeof Old = New;"]
+        lines = ['import * as Old from "old";', 'import * as New from "new";', "export const all: typeof Old = New;"]
         names = re.findall(r"(?m)^export (?:interface|class|type) (\w+)(<T>)?", types)
         self.assertGreater(len(names), 10)
         for name, parameter in names:
@@ -111,10 +111,11 @@ class JavaScript(Client, unittest.TestCase):
             given, taken = (old, new) if re.search("Options|Abortable|Work", name) else (new, old)
             lines += [f"export const value{name} = (x: {given}): {taken} => x;",
                       f"export const keys{name} = (x: keyof {old}): keyof {new} => x;"]
-        (self.top / "old.d.ts").write_text(types)
-        shutil.copy(self.new / "index.d.ts", self.top / "new.d.ts")
-        (self.top / "program.ts").write_text("\n".join(lines))
-        clients.succeed("tsc", "--noEmit", "--strict", "--skipLibCheck", "--target", "es2022", "program.ts", cwd=self.top)
+        for name, package in ("old", self.old), ("new", self.new):
+            shutil.copytree(package, self.top / "node_modules" / name)
+        (self.top / "program.mts").write_text("\n".join(lines))
+        clients.succeed("tsc", "--noEmit", "--strict", "--skipLibCheck", "--target", "es2022", "--module", "node16", "program.mts",
+                        cwd=self.top)
 
     def test_its_examples_run(self):
         shutil.copytree(self.new, self.top / "node_modules/coord-client")
