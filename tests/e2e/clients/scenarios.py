@@ -435,8 +435,8 @@ class Restarts(Scene):
         self.connect(gateways.Gateway)
         self.stop(signal.SIGTERM)
         limited = self.call("lock", wait_ms=60000)
-        for op, fields in ("lock", {}), ("lock", TRY), ("get", {}), ("put", {}):
-            self.assertEqual(self.call(op, **fields).error(), "UNREACHABLE")
+        for call in self.call("lock"), self.call("lock", **TRY), self.call("get"), self.call("put"):
+            self.assertEqual(call.error(), "UNREACHABLE")
         self.assertEqual(self.call("lock", wait_ms=200).error(), "TIMEOUT")
         self.g.start()
         limited.event("granted")
