@@ -84,12 +84,24 @@ static void test_turn__waves_have_eight_and_an_eighth_of_those_that_wait(void)
     end();
 }
 
+/* The timer makes the stream when the turn has come, and only then steps the pure session. */
+static void test_turn__that_comes_with_the_timeout_reports_no_link(void)
+{
+    struct client_event event;
+    begin();
+    sessions[0].link_made = true;
+    leader_transport.obey(&sessions[0], &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
+    CU_ASSERT_FALSE(leader_transport.next(&sessions[0], &event));
+    end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_turn__comes_to_each_in_order_when_one_has_begun),
         TEST(test_turn__goes_back_to_the_end_of_the_line_and_passes_who_left_it),
         TEST(test_turn__waves_have_eight_and_an_eighth_of_those_that_wait),
+        TEST(test_turn__that_comes_with_the_timeout_reports_no_link),
     };
     return run_suite("turn", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -77,6 +77,7 @@ static void drop(struct coord_session *s)
 static void leave(struct coord_session *s)
 {
     drop(s);
+    s->link_made = false; /* its turn may have come in the step in which it timed out */
     turn_over(s);
 }
 

@@ -98,6 +98,20 @@ class Resumption(Scene):
             self.cell.servers[0].resume()
         self.assertEqual(self.resumed(self.held)["token"], self.held["token"])
 
+    @cell.full_only
+    def test_more_claims_than_attach_at_once_wait_for_a_silent_cell(self):
+        with cell.Cell(1) as own, gateways.Resuming(own, "--max-claims", "1500") as self.own:
+            claims = []
+            for batch in range(15):
+                sent = [self.own.send("POST", "/v1/locks", {"path": f"/{batch}/{number}", "ttl_ms": 60000, **TRY}) for number in range(100)]
+                claims += [request.wait().expect(200) for request in sent]
+            own.servers[0].pause()
+            self.restart()
+            cell.stays(lambda: self.own.process.poll() is None, 3.5, "the gateway outlasts two timeouts of its sessions")
+            own.servers[0].resume()
+            for claim in claims[::50]:
+                self.assertEqual(self.resumed(claim)["token"], claim["token"])
+
     def test_int_stops_for_good(self):
         self.contest()
         self.assertEqual(self.held.headers["Coord-Resumes"], "true")
