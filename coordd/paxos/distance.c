@@ -3,6 +3,15 @@
 
 #include "coordd/paxos/core.h"
 
+enum { SURPRISE_MS = 5 };
+
+/* Other routes may have grown too. Until they are timed again, a member seems nearer than it is. */
+static void ask_all_if_grown(struct paxos *p, int64_t before_ns, int64_t trip_ns)
+{
+    if (before_ns != 0 && trip_ns > 2 * before_ns + ms_to_ns(SURPRISE_MS))
+        p->walls.owed_mask |= p->up_mask;
+}
+
 void distance_on_answer(struct paxos *p, uint32_t place, int64_t sent_ns)
 {
     struct link_trips *link = &p->distances.links[place];
@@ -11,6 +20,7 @@ void distance_on_answer(struct paxos *p, uint32_t place, int64_t sent_ns)
         return;
     link->earlier_ns = link->latest_ns;
     link->latest_ns = ns_max(p->now_ns - sent_ns, 1);
+    ask_all_if_grown(p, link->earlier_ns, link->latest_ns);
 }
 
 /* `negated` has the negative round trip of each place, or -NEVER_NS. */
@@ -27,11 +37,12 @@ static int64_t to_a_quorum(const struct paxos *p, int64_t *negated)
 
 void distance_on_fastest(struct paxos *p)
 {
-    int64_t negated[PAXOS_MEMBERS_MAX];
+    int64_t negated[PAXOS_MEMBERS_MAX], before_ns = p->distances.leader_ns;
 
     for (uint32_t i = 0; i < p->membership.places; i++)
         negated[i] = -p->leader.peers[i].flow.fastest_ns;
     p->distances.leader_ns = to_a_quorum(p, negated);
+    ask_all_if_grown(p, before_ns, p->distances.leader_ns);
 }
 
 int64_t distance_among(const struct paxos *p, uint32_t mask)

@@ -276,6 +276,18 @@ static void test_distance__the_leader_notices_a_longer_route_and_takes_no_sync_f
     cell_free(c);
 }
 
+/* A follower whose figure lagged behind the leader's would seem to be the better leader. */
+static void test_distance__all_members_report_a_longer_route_soon_after_the_leader(void)
+{
+    struct cell *c = started(cell_new(), "aaaaa", 0);
+
+    separate(c, "abcde");
+    cell_run(c, 2 * FLOW_AGE_MS + 2000);
+    for (int i = 0; i < CELL_MEMBERS; i++)
+        CU_ASSERT_EQUAL(reported_trip_ms(c, i), TRIP_MS);
+    cell_free(c);
+}
+
 static uint32_t lost_chunk; /* 0: none */
 
 static bool loses_a_chunk(struct cell *c, const struct cell_letter *l)
@@ -346,6 +358,7 @@ int main(int argc, char **argv)
         TEST(test_distance__a_priority_counts_more_than_nearness),
         TEST(test_distance__each_member_reports_its_round_trip_to_a_majority),
         TEST(test_distance__the_leader_notices_a_longer_route_and_takes_no_sync_for_one),
+        TEST(test_distance__all_members_report_a_longer_route_soon_after_the_leader),
         TEST(test_distance__a_snapshot_has_several_chunks_in_flight),
         TEST(test_distance__a_lost_chunk_is_sent_again_with_those_behind_it),
     };
