@@ -35,7 +35,7 @@ struct epoch_status {
 
 /* The fields of coord.v1.Vitals. */
 struct machine_status {
-    uint64_t disk_free_bytes, disk_bytes, sync_us;
+    uint64_t disk_free_bytes, disk_bytes, sync_us, cpu_wait_us;
     bool disk_full;
     uint32_t files_max, files_percent;
     int32_t clock_skew_ppm;

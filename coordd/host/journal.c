@@ -4,9 +4,11 @@
 #include <stdlib.h>
 
 #include "coordd/os/clock.h"
+#include "coordd/os/cpu_wait.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/fitness.h"
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 
@@ -90,8 +92,10 @@ static bool commit(struct journal *j, struct effects *batch)
     int64_t took_ns = clock_now_ns() - began_ns;
     if (!bear(j, result))
         return false;
+    /* An idle cell keeps these times long after a shortage of CPU time has ended. */
+    int64_t disk_ns = ns_max(took_ns - (int64_t)fitness_stall_us(cpu_wait_us()) * 1000, 0);
     worker_lock(&j->worker);
-    j->disk.commit_ns[j->disk.commits_count++ % JOURNAL_COMMITS_KEPT] = took_ns;
+    j->disk.commit_ns[j->disk.commits_count++ % JOURNAL_COMMITS_KEPT] = disk_ns;
     histogram_add(&j->disk.commit_times, took_ns);
     if (result == STORE_OK)
         j->persisted = last;

@@ -53,7 +53,7 @@ enum { JOURNAL_COMMITS_KEPT = 15 };
 struct journal_disk {
     uint64_t free_bytes, bytes;
     bool low;
-    int64_t commit_ns[JOURNAL_COMMITS_KEPT]; /* a ring of the times that commits took */
+    int64_t commit_ns[JOURNAL_COMMITS_KEPT]; /* a ring of their times, less fitness_stall_us */
     uint64_t commits_count;
     struct histogram commit_times; /* of all commits */
 };

@@ -8,6 +8,7 @@
 
 #include "coordd/host/journal.h"
 #include "coordd/net/shim/connection.h"
+#include "coordd/os/cpu_wait.h"
 #include "coordd/os/skew.h"
 
 enum {
@@ -56,7 +57,7 @@ static void look_at_files(struct machine_status *to)
 
 void vitals_get(void *journal, struct machine_status *ret)
 {
-    *ret = (struct machine_status){.clock_skew_ppm = skew_ppm()};
+    *ret = (struct machine_status){.cpu_wait_us = cpu_wait_us(), .clock_skew_ppm = skew_ppm()};
     if (journal != NULL)
         look_at_disk(journal, ret);
     look_at_files(ret);

@@ -1,4 +1,4 @@
-/* vitals.h - the disk and the file descriptors of this machine, for status answers. */
+/* vitals.h - the disk, the CPU and the file descriptors of this machine, for status answers. */
 #ifndef COORD_HOST_VITALS_H
 #define COORD_HOST_VITALS_H
 

@@ -18,8 +18,10 @@
 #include "coordd/main/turns.h"
 #include "coordd/metrics/metrics.h"
 #include "coordd/os/clock.h"
+#include "coordd/os/cpu_wait.h"
 #include "coordd/os/log.h"
 #include "coordd/os/notify.h"
+#include "coordd/os/random.h"
 #include "coordd/os/relay.h"
 #include "coordd/os/skew.h"
 #include "libcoord/base/check.h"
@@ -39,6 +41,7 @@ struct serve {
     struct process process;
     struct turns turns;
     struct slow_rounds slow_rounds;
+    struct cpu_wait cpu_wait;
     struct progress transfer;
     struct metrics *metrics; /* owned; NULL: off */
 };
@@ -97,9 +100,10 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
     for (uint32_t i = 0; i < p->count; i++)
         until_ns = ns_min(ns_min(until_ns, host_wake_at_ns(p->cells[i].host)),
                           seating_wake_at_ns(p->cells[i].seating));
-    port_poll(p->port, s->turns.is_behind ? 0 : until_ns);
+    port_poll(p->port, s->turns.is_behind ? 0 : ns_min(until_ns, s->cpu_wait.due_ns));
     int64_t now_ns = turns_round(&s->turns, p->count, clock_now_ns(), step_cell, p);
     slow_rounds_count(&s->slow_rounds, port_woke_ns(p->port), now_ns);
+    cpu_wait_count(&s->cpu_wait, now_ns);
     if (s->metrics != NULL)
         metrics_count_round(s->metrics, now_ns - port_woke_ns(p->port));
     return now_ns;
@@ -108,7 +112,7 @@ static int64_t run_round(struct serve *s, int64_t until_ns)
 static void offer_metrics(struct serve *s)
 {
     const struct process *p = &s->process;
-    struct metrics_source source = {.port = p->port, .tls = p->tls};
+    struct metrics_source source = {.port = p->port, .tls = p->tls, .cpu_waits = &s->cpu_wait.all};
     for (uint32_t i = 0; i < p->count; i++) {
         if (!cell_is_shown(&p->cells[i]))
             continue;
@@ -121,6 +125,9 @@ static void offer_metrics(struct serve *s)
 static void run(struct serve *s)
 {
     struct process *p = &s->process;
+    uint64_t seed;
+    random_fill(&seed, sizeof seed);
+    cpu_wait_init(&s->cpu_wait, seed, clock_now_ns(), clock_thread_ns);
     notify_manager("READY=1");
     while (!stop_asked()) {
         if (p->config->join_address != NULL && p->config->log_style == LOG_STYLE_TEXT)

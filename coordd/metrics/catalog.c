@@ -5,6 +5,7 @@
 #include "coordd/daemon/usage.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/skew.h"
+#include "libcoord/base/units.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -30,6 +31,8 @@ static void describe_process(struct page *p, const struct sample *s)
     gauge(p, "coord_connections_limit", s->connections_max, "The setting `connections`.");
     page_histogram(p, "coord_round_duration_seconds", &s->rounds,
                    "Rounds of the network thread, without its waits for input.");
+    page_histogram(p, "coord_cpu_wait_seconds", &s->cpu_waits,
+                   "Time that the network thread waited for a processor, at random moments.");
     if (s->certificate_end_s == 0)
         return;
     page_gauge(p, "coord_certificate_start_timestamp_seconds", (double)s->certificate_start_s,
@@ -54,6 +57,10 @@ static void describe_role(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_epoch", f->epoch, "The epoch, which rises with each restore or recovery.");
     gauge(p, "coord_feature_level", f->level, "The feature level of the cell.");
     gauge(p, "coord_voters", f->voters_count, "Voters in the member list.");
+    gauge(p, "coord_member_priority", f->priority, "The priority of this member as a leader.");
+    if (f->quorum_trip_ns != 0)
+        page_gauge(p, "coord_quorum_round_trip_seconds", (double)f->quorum_trip_ns / NS_PER_S,
+                   "The network's round trip from this voter to its nearest majority.");
     if (!f->leads)
         return;
     gauge(p, "coord_failures_tolerated",

@@ -70,6 +70,7 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
     s->certificate_start_s = source->tls == NULL ? 0 : tls_not_before(source->tls);
     s->certificate_end_s = source->tls == NULL ? 0 : tls_not_after(source->tls);
     s->rounds = m->rounds;
+    s->cpu_waits = *source->cpu_waits;
     s->cells_count = source->cells_count;
     for (uint32_t i = 0; i < s->cells_count; i++) {
         struct cell_sample *c = memset(&s->cells[i], 0, sizeof *c);

@@ -17,6 +17,7 @@ struct metrics;
 struct metrics_source {
     const struct port *port;
     struct tls *tls; /* NULL: off */
+    const struct histogram *cpu_waits;
     uint32_t cells_count;
     struct {
         const struct host *host;

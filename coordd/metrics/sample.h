@@ -18,7 +18,7 @@ struct sample {
     int64_t start_ms; /* Unix time */
     uint64_t connections, connections_max;
     int64_t certificate_start_s, certificate_end_s; /* Unix time; 0: no TLS */
-    struct histogram rounds;
+    struct histogram rounds, cpu_waits;
     uint32_t cells_count; /* 0 while the server starts */
     struct cell_sample cells[];
 };

@@ -20,8 +20,11 @@ static void copy_members(const struct replica *r, struct replica_stats *f)
         paxos_peer(r->paxos, m->id, &peer);
         f->voters_count += m->role == MEMBER_VOTER;
         f->voters_alive += m->role == MEMBER_VOTER && peer.alive;
-        if (m->id == r->config.self)
+        if (m->id == r->config.self) {
+            f->priority = m->priority;
+            f->quorum_trip_ns = m->role == MEMBER_VOTER ? paxos_distance_ns(r->paxos) : 0;
             continue;
+        }
         struct peer_stats *to = &f->peers[f->peers_count++];
 
         *to = (struct peer_stats){.id = m->id,

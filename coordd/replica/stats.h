@@ -25,7 +25,8 @@ struct peer_stats {
 struct replica_stats {
     bool leads;
     uint64_t epoch, elections, leader_changes;
-    uint32_t level, voters_count;
+    uint32_t level, voters_count, priority;
+    int64_t quorum_trip_ns; /* 0: unknown, or it has no vote */
     uint32_t voters_alive;  /* only if `leads` */
     int failures_tolerated; /* likewise */
     struct peer_stats peers[CELL_MEMBERS_MAX];

@@ -165,6 +165,7 @@ static void describe_machine(const struct service *sv, Coord__V1__Vitals *vitals
     vitals->disk_bytes = machine.disk_bytes;
     vitals->disk_full = machine.disk_full;
     vitals->sync_us = machine.sync_us;
+    vitals->cpu_wait_us = machine.cpu_wait_us;
     vitals->files_max = machine.files_max;
     vitals->files_percent = machine.files_percent;
     vitals->clock_skew_ppm = machine.clock_skew_ppm;

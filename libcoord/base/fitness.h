@@ -28,6 +28,16 @@ enum {
 /* Why the member does not count, or NULL if it does. Accepts the numbers of later releases. */
 const char *fitness_objection(uint32_t fitness);
 
+/* A member whose mean wait for a processor is this long measures its disk and its links wrongly. */
+enum { FITNESS_STARVED_US = 20 * 1000 };
+
+/* How much of a commit or a round trip that mean wait explains. A wait that begins at a random
+ * moment lasts for half a stall, and an operation may meet two stalls. */
+static inline uint64_t fitness_stall_us(uint64_t cpu_wait_us)
+{
+    return cpu_wait_us < FITNESS_STARVED_US ? 0 : 4 * cpu_wait_us;
+}
+
 /* Measures lag in time, because a slot can have any size. Begins as zeros, which is behind. */
 struct pace {
     uint64_t goal; /* the slot that the member must store by `due_ns`; 0: none */

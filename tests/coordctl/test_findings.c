@@ -189,6 +189,84 @@ static void test_findings__a_distant_leader_is_a_remark_with_a_command(void)
     expect("");
 }
 
+static void set_waits_ms(uint64_t leader, uint64_t second, uint64_t third)
+{
+    now.infos[0].cpu_wait_us = 1000 * leader;
+    now.infos[1].cpu_wait_us = 1000 * second;
+    now.infos[2].cpu_wait_us = 1000 * third;
+    set_trips_us(300, 200, 100);
+}
+
+/* The remedy of the first finding begins with this text. */
+static void expect_remedy(const char *expected, const char *remedy)
+{
+    struct findings f = {0};
+    findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+    CU_ASSERT_TRUE_FATAL(f.count > 0);
+    CU_ASSERT_NSTRING_EQUAL(f.list[0].remedy, remedy, strlen(remedy));
+    findings_release(&f);
+    expect(expected);
+}
+
+static void test_findings__a_starved_member_is_one_that_waits_longer_than_the_others(void)
+{
+    set_waits_ms(40, 1, 2);
+    expect_remedy("cpu:1", "coordctl step-down --to 3");
+    set_waits_ms(1, 40, 2);
+    expect_remedy("cpu:2", "raise its CPU limit");
+    set_waits_ms(60, 30, 40); /* a busy machine */
+    expect("");
+    set_waits_ms(12, 1, 1);
+    expect("");
+    set_waits_ms(40, 0, 0); /* older releases */
+    expect("");
+    set_waits_ms(40, 0, 1);
+    expect("cpu:1");
+}
+
+static void make_all_slow_at_the_leader(void)
+{
+    set_trips_us(95000, 200, 100);
+    now.infos[0].vitals.sync_us = 150000;
+    now.infos[0].lease_ms = 350;
+    now.infos[1].round_trip_us = earlier.infos[1].round_trip_us = 150000;
+}
+
+static void test_findings__a_starved_cpu_is_not_blamed_on_the_disk_or_the_network(void)
+{
+    set_waits_ms(1, 1, 1);
+    make_all_slow_at_the_leader();
+    expect("disk-latency:1 link-latency:2 leader-distance:1");
+    set_waits_ms(40, 1, 1);
+    make_all_slow_at_the_leader();
+    expect("cpu:1");
+    set_waits_ms(40, 1, 1);
+    now.infos[0].vitals.sync_us = 900000;
+    expect("disk-latency:1 cpu:1");
+}
+
+static void test_findings__the_advised_successor_is_fast_and_keeps_the_leadership(void)
+{
+    set_waits_ms(40, 1, 1);
+    now.infos[2].vitals.sync_us = 2 * FINDINGS_SYNC_US;
+    now.infos[0].vitals.sync_us = 9 * FINDINGS_SYNC_US;
+    expect_remedy("disk-latency:1 disk-latency:3 cpu:1", "run 'coordctl step-down --to 2'; then ");
+
+    set_waits_ms(1, 1, 40);
+    set_trips_us(70000, 9000, 4000);
+    now.infos[0].vitals.sync_us = 2 * FINDINGS_SYNC_US;
+    expect_remedy("disk-latency:1 cpu:3 leader-distance:1", "run 'coordctl step-down --to 2'");
+
+    set_waits_ms(40, 1, 1);
+    now.infos[0].priority = 4;
+    expect_remedy("cpu:1", "coordctl member set 3 --priority 4 && coordctl step-down --to 3");
+
+    set_waits_ms(1, 1, 1); /* nobody would do better */
+    for (size_t i = 0; i < COUNT; i++)
+        now.infos[i].vitals.sync_us = 2 * FINDINGS_SYNC_US;
+    expect_remedy("disk-latency:1 disk-latency:2 disk-latency:3", "give it a disk");
+}
+
 static void test_findings__critical_ones_come_first(void)
 {
     now.status.state_bytes = 95;
@@ -266,6 +344,9 @@ int main(int argc, char **argv)
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
         TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
         TEST(test_findings__a_distant_leader_is_a_remark_with_a_command),
+        TEST(test_findings__a_starved_member_is_one_that_waits_longer_than_the_others),
+        TEST(test_findings__a_starved_cpu_is_not_blamed_on_the_disk_or_the_network),
+        TEST(test_findings__the_advised_successor_is_fast_and_keeps_the_leadership),
         TEST(test_findings__critical_ones_come_first),
         TEST(test_findings__a_backup_is_overdue_after_two_intervals),
         TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),

@@ -15,6 +15,7 @@ add_library(coord_common STATIC
     reader.c
     rights.c
     roster.c
+    slowness.c
     standing.c
     stream.c
     text.c

@@ -11,6 +11,7 @@
 #include "tools/common/kind.h"
 #include "tools/common/memory.h"
 #include "tools/common/roster.h"
+#include "tools/common/slowness.h"
 #include "tools/common/standing.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -368,10 +369,23 @@ static void check_lag(struct findings *f, const coord_member_list *list, const c
                         replacement(list, m->id, true, how));
 }
 
-static void check_machine(struct findings *f, const coord_member_list *list,
-                          const coord_member_info *m, bool leads)
+static void check_disk_latency(struct findings *f, const coord_status *s,
+                               const coord_member_info *m)
 {
-    char how[REPLACEMENT_BYTES];
+    char how[REPLACEMENT_BYTES], move[SLOWNESS_COMMAND_BYTES];
+    if (!slowness_of_disk(m))
+        return;
+    const bool moves = m->id == s->leader && slowness_hand_over(s, move) != NULL;
+    findings_remedy(findings_add(f, WARNING, "disk-latency", m->id,
+                                 "the disk of member %u is slow: a log commit takes %" PRIu64 " ms",
+                                 m->id, m->vitals.sync_us / 1000),
+                    "%s%s%sgive it a disk of its own, or a faster one: %s", moves ? "run '" : "",
+                    moves ? move : "", moves ? "'; then " : "",
+                    replacement(s->list, m->id, true, how));
+}
+
+static void check_machine(struct findings *f, const coord_status *s, const coord_member_info *m)
+{
     const coord_vitals *v = &m->vitals;
     bool is_scarce = v->disk_free_bytes >> 30 < FINDINGS_DISK_GIB &&
                      v->disk_free_bytes < v->disk_bytes / 100 * (100 - FINDINGS_DISK_PERCENT);
@@ -382,13 +396,7 @@ static void check_machine(struct findings *f, const coord_member_list *list,
                          m->id, v->disk_full ? "" : "nearly ", v->disk_free_bytes >> 20,
                          v->disk_bytes >> 20),
             "free space beside its data directory, or delete nodes: coordctl rm -r PATH");
-    if (v->sync_us > FINDINGS_SYNC_US)
-        findings_remedy(
-            findings_add(f, WARNING, "disk-latency", m->id,
-                         "the disk of member %u is slow: a log commit takes %" PRIu64 " ms", m->id,
-                         v->sync_us / 1000),
-            "%sgive it a disk of its own, or a faster one: %s",
-            leads ? "run 'coordctl step-down'; then " : "", replacement(list, m->id, true, how));
+    check_disk_latency(f, s, m);
     if (v->files_percent >= FINDINGS_FILES_PERCENT)
         findings_remedy(findings_add(f, WARNING, "descriptors", m->id,
                                      "member %u uses about %u %% of its %u file descriptors; near "
@@ -523,13 +531,6 @@ static bool is_explained(const coord_status *s, const coord_member *m)
     return m->crowded || strcmp(m->role, "quarantined") == 0;
 }
 
-/* A round trip may include a commit. */
-static bool has_slow_link(const coord_member_info *m, uint64_t lease_ms)
-{
-    return m != NULL && m->alive && lease_ms != 0 &&
-           m->round_trip_us > m->vitals.sync_us + lease_ms * 1000 / FINDINGS_TRIPS_PER_LEASE;
-}
-
 static void check_links(struct findings *f, const coord_status *s, const coord_status *earlier)
 {
     const struct mesh now = standing_mesh(s), before = standing_mesh(earlier);
@@ -555,8 +556,8 @@ void findings_of_quorum(struct findings *f, const coord_status *s, const coord_s
                              "member %u does not count towards the quorum: %s", m->id,
                              listed->unfit),
                 "stop no other member meanwhile; if this lasts, read its log and check its disk");
-        else if (has_slow_link(listed, lease_ms) &&
-                 has_slow_link(roster_find(earlier->list, m->id), lease_ms))
+        else if (slowness_of_link(leader, listed) &&
+                 slowness_of_link(leader, roster_find(earlier->list, m->id)))
             findings_remedy(
                 findings_add(f, WARNING, "link-latency", m->id,
                              "the link to member %u is slow: a round trip takes %" PRIu64
@@ -566,27 +567,6 @@ void findings_of_quorum(struct findings *f, const coord_status *s, const coord_s
                 "larger --lease-ms");
     }
     check_links(f, s, earlier);
-}
-
-/* A lower priority is the operator's choice, and would move the leadership back. */
-static void check_distance(struct findings *f, const coord_status *s)
-{
-    const coord_member_info *leader = roster_find(s->list, s->leader), *best = leader;
-    for (size_t i = 0; leader != NULL && i < s->list->count; i++) {
-        const coord_member_info *m = s->list->members[i];
-        if (m->role == COORD_ROLE_VOTER && m->ready && m->priority >= leader->priority &&
-            m->quorum_trip_us != 0 && m->quorum_trip_us < best->quorum_trip_us)
-            best = m;
-    }
-    if (leader == NULL || 2 * best->quorum_trip_us > leader->quorum_trip_us ||
-        best->quorum_trip_us + FINDINGS_NEARER_US > leader->quorum_trip_us)
-        return;
-    struct finding *found = findings_add(
-        f, WARNING, "leader-distance", leader->id,
-        "the leader needs %.1f ms to reach a majority; member %u would need %.1f ms",
-        (double)leader->quorum_trip_us / 1000, best->id, (double)best->quorum_trip_us / 1000);
-    found->remark = true;
-    findings_remedy(found, "coordctl step-down --to %u", best->id);
 }
 
 void findings_of_status(struct findings *f, const coord_status *status, const coord_status *earlier,
@@ -603,7 +583,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
             earlier != NULL ? roster_find(earlier->list, m->id) : NULL;
         if (before != NULL)
             check_lag(f, list, m, before);
-        check_machine(f, list, m, m->id == status->leader && status->members_count > 1);
+        check_machine(f, status, m);
         findings_of_skew(f, m->id, m->clock_skew_ppm);
         check_honesty(f, list, m);
         check_certificate(f, m);
@@ -616,7 +596,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status, i);
     check_zones(f, list);
-    check_distance(f, status);
+    slowness_find(f, status);
 }
 
 /* ---- several cells ---- */

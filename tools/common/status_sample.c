@@ -231,6 +231,8 @@ static void add_machine(cJSON *item, const coord_member_info *m, bool from_leade
     if (!m->vitals.known)
         return;
     json_add_u64(item, "sync_us", m->vitals.sync_us);
+    if (m->cpu_wait_us != 0)
+        json_add_u64(item, "cpu_wait_us", m->cpu_wait_us);
     json_add_u64(item, "disk_free_bytes", m->vitals.disk_free_bytes);
     json_add_u64(item, "disk_bytes", m->vitals.disk_bytes);
     json_add_u64(item, "files_percent", m->vitals.files_percent);

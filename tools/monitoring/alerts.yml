@@ -121,13 +121,53 @@ groups:
           summary: "More than 1 % of the writes in cell {{ $labels.cell }} take over 250 ms."
           runbook_url: docs/operating.md#the-cell-is-slow
 
+      # A commit also waits for a processor, up to twice. The buckets may double that time again.
       - alert: CoordSlowDisk
-        expr: histogram_quantile(0.99, rate(coord_fsync_duration_seconds_bucket[5m])) > 0.1
+        expr: |
+          histogram_quantile(0.99, rate(coord_fsync_duration_seconds_bucket[5m])) > 0.1
+            unless histogram_quantile(0.99, rate(coord_fsync_duration_seconds_bucket[5m]))
+              < on (job, instance) group_left ()
+                4 * histogram_quantile(0.99, sum by (job, instance, le) (rate(coord_cpu_wait_seconds_bucket[5m])))
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "More than 1 % of the fsyncs of {{ $labels.instance }} take over 100 ms."
+          description: "Give it a faster disk. If it leads and the other disks are fast, first run: coordctl step-down"
           runbook_url: docs/operating.md#the-cell-is-slow
+
+      # It compares the leader with the median follower. The value is the leader's id.
+      - alert: CoordLeaderStarved
+        expr: |
+          coord_member_id and on (job, instance, cell) (
+            (coord_is_leader == 1) * on (job, instance) group_left ()
+              histogram_quantile(0.75, sum by (job, instance, le) (rate(coord_cpu_wait_seconds_bucket[5m])))
+            > on (job, cell) group_left ()
+              0.025 + 3 * quantile by (job, cell) (0.5, (coord_is_leader == 0) + on (job, instance) group_left ()
+                histogram_quantile(0.75, sum by (job, instance, le) (rate(coord_cpu_wait_seconds_bucket[5m])))))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $value }} at {{ $labels.instance }} leads cell {{ $labels.cell }}, but is short of CPU time."
+          description: "Move the leadership with 'coordctl step-down', and give that server more CPU time."
+          runbook_url: docs/operating.md#the-leader-is-slow
+
+      # Another voter, whose priority is not lower, would need half the time and 5 ms less. The last two
+      # lines leave out round trips that waits for a processor explain. The value is the leader's id.
+      - alert: CoordLeaderDistant
+        expr: |
+          coord_member_id and coord_is_leader == 1 and on (job, instance, cell) (
+            coord_quorum_round_trip_seconds - clamp_min(coord_quorum_round_trip_seconds / 2, 0.005)
+              >= on (job, cell) group_left () min by (job, cell) (coord_quorum_round_trip_seconds and coord_ready == 1
+                and coord_member_priority >= on (job, cell) group_left ()
+                  max by (job, cell) (coord_member_priority and coord_is_leader == 1))
+            unless coord_quorum_round_trip_seconds < on (job, instance) group_left ()
+              2 * histogram_quantile(0.75, sum by (job, instance, le) (rate(coord_cpu_wait_seconds_bucket[5m]))))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $value }} at {{ $labels.instance }} leads cell {{ $labels.cell }}, but its network is slow."
+          description: "Move the leadership with 'coordctl step-down --to ID'. 'coordctl doctor' names the nearest member."
+          runbook_url: docs/operating.md#the-leader-is-slow
 
       - alert: CoordOverloaded
         expr: rate(coord_requests_shed_total{reason="overload"}[2m]) > 0

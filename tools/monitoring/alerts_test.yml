@@ -218,6 +218,132 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordSlowDisk"}', value: 1}]
 
+  - name: a starved leader measures long commits and round trips, but only its CPU is blamed
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_member_priority{instance="a",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="a",cell="c"}', values: 0.095+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="0.131072"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_ready{instance="b",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_priority{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="b",cell="c"}', values: 0.001+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="0.002048"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="0.262144"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordLeaderStarved"}', value: 1}]
+    alert_rule_test:
+      - alertname: CoordLeaderStarved
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, cell: c}
+            exp_annotations:
+              summary: "Member 7 at a leads cell c, but is short of CPU time."
+              description: "Move the leadership with 'coordctl step-down', and give that server more CPU time."
+              runbook_url: docs/operating.md#the-leader-is-slow
+
+  - name: all members are equally short of CPU time
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="0.131072"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="0.131072"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="0.262144"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a disk is slower than the waits for a processor explain
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="0.131072"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="0.131072"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="2.097152"}', values: 0+100x20}
+      - {series: 'coord_fsync_duration_seconds_bucket{instance="a",cell="c",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordSlowDisk"}', value: 1}]
+
+  - name: the leader's route is long
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_member_priority{instance="a",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="a",cell="c"}', values: 0.05+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="0.002048"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_ready{instance="b",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_priority{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="b",cell="c"}', values: 0.001+0x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="0.002048"}', values: 0+100x20}
+      - {series: 'coord_cpu_wait_seconds_bucket{instance="b",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordLeaderDistant"}', value: 1}]
+    alert_rule_test:
+      - alertname: CoordLeaderDistant
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, cell: c}
+            exp_annotations:
+              summary: "Member 7 at a leads cell c, but its network is slow."
+              description: "Move the leadership with 'coordctl step-down --to ID'. 'coordctl doctor' names the nearest member."
+              runbook_url: docs/operating.md#the-leader-is-slow
+
+  - name: the cell spans regions
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_member_priority{instance="a",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="a",cell="c"}', values: 0.07+0x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_ready{instance="b",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_priority{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="b",cell="c"}', values: 0.04+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
+  - name: the leader is distant by the operator's choice
+    interval: 1m
+    input_series:
+      - {series: 'coord_is_leader{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_id{instance="a",cell="c"}', values: 7+0x20}
+      - {series: 'coord_member_priority{instance="a",cell="c"}', values: 1+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="a",cell="c"}', values: 0.07+0x20}
+      - {series: 'coord_is_leader{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_ready{instance="b",cell="c"}', values: 1+0x20}
+      - {series: 'coord_member_priority{instance="b",cell="c"}', values: 0+0x20}
+      - {series: 'coord_quorum_round_trip_seconds{instance="b",cell="c"}', values: 0.001+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: requests are shed
     interval: 1m
     input_series:

@@ -76,6 +76,8 @@ typedef struct coord_member_info {
     int64_t clock_skew_ppm; /* how much faster its raw clock runs than its corrected one */
     /* Since 0.6. */
     uint64_t quorum_trip_us; /* the network's round trip to its nearest majority, or 0 */
+    /* Since 0.7. */
+    uint64_t cpu_wait_us; /* how long it waits for a processor, or 0; only from coord_status_get */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

@@ -83,6 +83,7 @@ static void note_vitals(const struct survey *survey, const Coord__V1__MemberStat
         .files_max = v->files_max,
         .files_percent = v->files_percent};
     listed->clock_skew_ppm = v->clock_skew_ppm;
+    listed->cpu_wait_us = v->cpu_wait_us;
 }
 
 static void note_founding(coord_status *s, const Coord__V1__MemberStatus *from)

@@ -9,15 +9,36 @@ import re
 import resource
 import shlex
 import shutil
+import signal
 import socket
+import threading
 import unittest
 from unittest import mock
 
-from support import cell, secure, small_disk
+from support import cell, metrics, secure, small_disk
 
 # The test's own machine may really have these.
 OF_THIS_MACHINE = {"disk-space", "disk-latency"}
 NO_SMALL_DISKS = small_disk.be_apart()
+
+
+@contextlib.contextmanager
+def starved(server):
+    """It runs for 10 ms in each 200, as under a CPU quota."""
+    over = threading.Event()
+
+    def throttle():
+        while not over.wait(0.01):
+            os.kill(server.pid, signal.SIGSTOP)
+            over.wait(0.19)
+            os.kill(server.pid, signal.SIGCONT)
+    thread = threading.Thread(target=throttle)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
 
 
 class Doctor(unittest.TestCase):
@@ -89,6 +110,18 @@ class Doctor(unittest.TestCase):
         fault.write_text("slow")
         self.cell.ok(input="put /slow 1\n" * 8)
         self.assertRegex(self.finds("disk-latency", 1)["cause"], r"takes \d{3,} ms")
+
+    def test_a_starved_leader_is_named_with_a_command_that_mends_it(self):
+        self.cell = self.enterContext(metrics.Plain(3, options=cell.STEADY))
+        leader = self.cell.leader()
+        with starved(leader):
+            found = self.finds("cpu", leader.id, "--strict")
+            self.assertTrue(found["remark"])
+            self.assertGreater(metrics.scrape(leader)["coord_cpu_wait_seconds_sum"], 0.2)
+            self.cell.ok(*found["remedy"].split()[1:])
+            self.assertEqual(str(self.cell.leader().id), found["remedy"].split()[-1])
+            self.assertIn("raise its CPU limit", self.finds("cpu", leader.id, "--strict")["remedy"])
+        self.is_healthy()
 
     @unittest.skipIf(NO_SMALL_DISKS, NO_SMALL_DISKS)
     def test_silence_and_then_a_full_disk(self):

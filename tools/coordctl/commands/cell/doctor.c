@@ -311,13 +311,14 @@ static int doctor(struct cell *cell, const struct arguments *a)
 static const struct command rows[] = {
     {.name = "doctor",
      .summary = "examine the cell, and name each fault with its remedy",
-     .details = "Checks members, links, versions, lag, disks, clocks, file descriptors,\n"
+     .details = "Checks members, links, versions, lag, CPUs, disks, clocks, file descriptors,\n"
                 "certificates, revocation lists, backups, quotas, zones, old waits for locks,\n"
                 "and the other cells of the same servers. It changes nothing, and prints\n"
                 "nothing into a pipe if it finds nothing. Exits with 1 if it finds a fault,\n"
                 "with 70 if nobody leads, and with 69 if no server answers. An old wait for\n"
-                "a lock, a distant leader, a cell without access lists, and access lists\n"
-                "without TLS are remarks: they leave the code at 0.\n",
+                "a lock, a distant leader, a member that is short of CPU time, a cell without\n"
+                "access lists, and access lists without TLS are remarks: they leave the code\n"
+                "at 0.\n",
      .example = "doctor",
      .form = {.operands = "", .options = {&option_strict}},
      .run = doctor},
