@@ -53,14 +53,18 @@ def last_release() -> str:
     return os.path.join(last.optimised(*COMPARED), "bin")
 
 
-def generator(programs: str, path: str, *sources: str) -> None:
-    """Links this tree's coord-bench with the shared library of the build that has those programs."""
+def linked(programs: str, path: str, *sources: str) -> None:
+    """Links the sources with the shared library of the build that has those programs."""
     lib = os.path.join(os.path.dirname(programs), "lib")
     if not os.path.exists(f"{lib}/libcoord.so"):
         raise RuntimeError(f"{programs} has no ../lib/libcoord.so")
     run(["cc", "-std=c11", "-O2", "-g", f"-I{ROOT}", f"-I{ROOT}/libcoord/include", "-o", path, *sources,
-         *glob.glob(f"{glob.escape(ROOT)}/tools/bench/*.c"), f"{lib}/libcoord.so", "-pthread",
-         f"-Wl,--disable-new-dtags,-rpath,{lib}"], BUILD_S)
+         f"{lib}/libcoord.so", "-pthread", f"-Wl,--disable-new-dtags,-rpath,{lib}"], BUILD_S)
+
+
+def generator(programs: str, path: str, *sources: str) -> None:
+    """This tree's coord-bench, with that library."""
+    linked(programs, path, *sources, *glob.glob(f"{glob.escape(ROOT)}/tools/bench/*.c"))
 
 
 def cache_server(programs: str) -> None:

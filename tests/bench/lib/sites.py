@@ -1,15 +1,18 @@
-"""Five servers in three sites of 2, 2 and 1. Each site is a network namespace, and each packet between two sites waits."""
+"""Five servers in several sites. Each site is a network namespace, and the packets between two sites can wait or get lost."""
 
 import argparse
 import concurrent.futures
 import contextlib
 import json
+import mmap
 import os
 import shlex
 import signal
+import struct
 import subprocess
+import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import distance
 import prepare
@@ -19,6 +22,7 @@ from workloads import ETCD, OURS
 
 SITE_OF = (1, 1, 2, 2, 3)  # by server, from 1
 NETWORK = "192.0.2"
+SITES_MAX, ROUTE, SYNC = 8, struct.Struct("II"), struct.Struct("I")  # as in ../sites
 POLL_S = 0.05
 CATCH_UP_S = 120
 
@@ -40,21 +44,64 @@ def _site(number: int, stack: contextlib.ExitStack) -> tuple[int, str]:
     return device.fileno(), f"/proc/{os.getpid()}/fd/{space.fileno()}"
 
 
-@contextlib.contextmanager
-def places(top: str, trip_ms: float, sync_ms: float) -> Iterator[list[dict]]:
-    """For each server its `host`, and the words before a command that runs there as `client` or as `server`."""
-    with contextlib.ExitStack() as stack:
-        made = {}
-        for number in sorted(set(SITE_OF)):
+class Network:
+    """Sites 1 to `count`, until the stack is closed. At first nothing is slow."""
+
+    def __init__(self, top: str, count: int, stack: contextlib.ExitStack) -> None:
+        self.top, self.sites = top, range(1, count + 1)
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory(dir=top))
+        self.routes = self._dials("routes", SITES_MAX * SITES_MAX * ROUTE.size, stack)
+        self.syncs = {site: self._dials(f"sync-{site}", SYNC.size, stack) for site in self.sites}
+        self.enter: dict[int, list[str]] = {}  # the words before a command that runs in a site
+        devices = []
+        for site in self.sites:
             with concurrent.futures.ThreadPoolExecutor(max_workers=1) as thread:
-                made[number] = thread.submit(_site, number, stack).result()
-        devices = [device for device, _ in made.values()]
-        delay = stack.enter_context(subprocess.Popen([f"{top}/delay", str(500 * trip_ms), *map(str, devices)],
+                device, space = thread.submit(_site, site, stack).result()
+            devices.append(device)
+            self.enter[site] = ["nsenter", f"--net={space}"]
+        delay = stack.enter_context(subprocess.Popen([f"{top}/delay", f"{self.folder}/routes", *map(str, devices)],
                                                      pass_fds=devices))
         stack.callback(delay.kill)
-        enter = {number: ["nsenter", f"--net={space}"] for number, (_, space) in made.items()}
-        yield [{"host": f"{NETWORK}.{site}", "client": enter[site],
-                "server": [*enter[site], f"{top}/fixed_sync", str(1000 * sync_ms)]} for site in SITE_OF]
+
+    def _dials(self, name: str, size: int, stack: contextlib.ExitStack) -> mmap.mmap:
+        with open(f"{self.folder}/{name}", "w+b") as file:
+            file.truncate(size)
+            return stack.enter_context(mmap.mmap(file.fileno(), size))
+
+    def set_routes(self, senders: Sequence[int], receivers: Sequence[int], delay_ms: float = 0, lost: float = 0) -> None:
+        """`lost` is a share of the packets."""
+        for sender in senders:
+            for receiver in receivers:
+                ROUTE.pack_into(self.routes, ROUTE.size * (SITES_MAX * (sender - 1) + receiver - 1),
+                                round(1000 * delay_ms), round(1e6 * lost))
+
+    def set_links(self, some: Sequence[int], others: Sequence[int], delay_ms: float = 0, lost: float = 0) -> None:
+        """In each direction."""
+        self.set_routes(some, others, delay_ms, lost)
+        self.set_routes(others, some, delay_ms, lost)
+
+    def set_syncs(self, some: Sequence[int], ms: float) -> None:
+        for site in some:
+            SYNC.pack_into(self.syncs[site], 0, round(1000 * ms))
+
+    def heal(self, sync_ms: float) -> None:
+        self.set_routes(self.sites, self.sites)
+        self.set_syncs(self.sites, sync_ms)
+
+    def place(self, site: int) -> dict:
+        """Its `host`, and the words before a command that runs there as `client` or as `server`."""
+        return {"host": f"{NETWORK}.{site}", "client": self.enter[site],
+                "server": [*self.enter[site], f"{self.top}/fixed_sync", f"{self.folder}/sync-{site}"]}
+
+
+@contextlib.contextmanager
+def places(top: str, trip_ms: float, sync_ms: float) -> Iterator[list[dict]]:
+    """The place of each server in three sites of 2, 2 and 1."""
+    with contextlib.ExitStack() as stack:
+        network = Network(top, max(SITE_OF), stack)
+        network.set_routes(network.sites, network.sites, trip_ms / 2)
+        network.set_syncs(network.sites, sync_ms)
+        yield [network.place(site) for site in SITE_OF]
 
 
 class Placed(Service):
@@ -72,6 +119,8 @@ class Placed(Service):
 
 
 class PlacedCoord(Placed):
+    settings: tuple[str, ...] = ()
+
     def __init__(self, options: argparse.Namespace, top: str, where: list[dict]) -> None:
         super().__init__(OURS, options, f"{options.data}/{OURS}")
         self.places, self.top = where, top
@@ -86,7 +135,7 @@ class PlacedCoord(Placed):
             run([coordd, "init", "--dir", folder, "--id", str(number), "--cell", CELL, "--members", members], READY_S)
             with open(f"{folder}.sh", "w", encoding="utf-8") as file:
                 file.write(f"cd {shlex.quote(self.folder)} || exit 1\n"
-                           f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder])} "
+                           f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder, *self.settings])} "
                            f"</dev/null >>{number}.log 2>&1 &\necho $! >{number}.pid\n")
             run(["sh", f"{folder}.sh"], READY_S)
         self._await_all()

@@ -1,69 +1,110 @@
-/* delay.c - carries packets between the TUN devices of sites, and holds each for a fixed time.
+/* delay.c - carries packets between the TUN devices of sites, and delays or drops them.
  *
- *     delay ONE_WAY_US FD...
+ *     delay DIALS FD...
  *
- * The last byte of an IPv4 address is the number of its site, from 1. */
+ * The last byte of an IPv4 address is the number of its site, from 1. The file DIALS has a struct
+ * route for each sender and receiver. */
 #define _GNU_SOURCE
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/queue.h>
 #include <time.h>
-#include <unistd.h>
 
-#include "tools/bench/measure.h"
+#include "tests/bench/sites/dials.h"
 
-enum { SITES_MAX = 8, HELD_MAX = 32768, MTU = 1500, HEADER_BYTES = 20, IPV4 = 4 };
+enum {
+    SITES_MAX = 8,
+    ROUTES = SITES_MAX * SITES_MAX,
+    HELD_MAX = 32768, /* further packets wait in their device */
+    MTU = 1500,
+    HEADER_BYTES = 20,
+    IPV4 = 4,
+    MILLION = 1000 * 1000,
+};
 
-/* All packets wait equally long, so one ring keeps them in the order in which they are due. */
-static struct packet {
+struct route {
+    uint32_t delay_us, lost_ppm;
+};
+
+struct packet {
+    STAILQ_ENTRY(packet) place;
     uint64_t due_ns;
     size_t length;
     uint8_t bytes[MTU];
-} held[HELD_MAX];
-static size_t first, count;
+};
 
-static void take(int fd, uint64_t due_ns)
+static const volatile struct route *routes;
+static STAILQ_HEAD(queue, packet) held[ROUTES], unused = STAILQ_HEAD_INITIALIZER(unused);
+static struct pollfd sites[SITES_MAX];
+static size_t sites_count;
+
+static void move_first(struct queue *from, struct queue *to)
 {
-    while (count < HELD_MAX) {
-        struct packet *p = &held[(first + count) % HELD_MAX];
-        ssize_t length = read(fd, p->bytes, sizeof p->bytes);
+    struct packet *p = STAILQ_FIRST(from);
+    STAILQ_REMOVE_HEAD(from, place);
+    STAILQ_INSERT_HEAD(to, p, place);
+}
+
+static void take(size_t sender)
+{
+    const uint64_t now_ns = clock_ns();
+    for (struct packet *p; (p = STAILQ_FIRST(&unused)) != NULL;) {
+        ssize_t length = read(sites[sender].fd, p->bytes, sizeof p->bytes);
         if (length < HEADER_BYTES)
             return;
+        size_t receiver = (size_t)p->bytes[HEADER_BYTES - 1] - 1;
+        size_t route = sender * SITES_MAX + receiver;
+        if (p->bytes[0] >> 4 != IPV4 || receiver >= sites_count ||
+            random() % MILLION < routes[route].lost_ppm)
+            continue;
         p->length = (size_t)length;
-        p->due_ns = due_ns;
-        count += p->bytes[0] >> 4 == IPV4;
+        p->due_ns = now_ns + (uint64_t)routes[route].delay_us * 1000;
+        STAILQ_REMOVE_HEAD(&unused, place);
+        STAILQ_INSERT_TAIL(&held[route], p, place);
     }
 }
 
-static void pass_due(const struct pollfd *sites, size_t sites_count)
+/* Returns when the next packet is due, at the latest in half a second. */
+static uint64_t pass_due(void)
 {
-    for (; count > 0 && held[first].due_ns <= clock_ns(); count--) {
-        const struct packet *p = &held[first];
-        size_t site = (size_t)p->bytes[HEADER_BYTES - 1] - 1;
-        if (site < sites_count && write(sites[site].fd, p->bytes, p->length) < 0)
-            die("a site takes no packets");
-        first = (first + 1) % HELD_MAX;
+    uint64_t now_ns = clock_ns(), next_ns = now_ns + NS_PER_S / 2;
+    for (size_t route = 0; route < ROUTES; route++) {
+        const struct packet *p;
+        while ((p = STAILQ_FIRST(&held[route])) != NULL && p->due_ns <= now_ns) {
+            if (write(sites[route % SITES_MAX].fd, p->bytes, p->length) < 0)
+                die("a site takes no packets");
+            move_first(&held[route], &unused);
+        }
+        if (p != NULL && p->due_ns < next_ns)
+            next_ns = p->due_ns;
     }
+    return next_ns;
 }
 
 int main(int argc, char **argv)
 {
-    struct pollfd sites[SITES_MAX];
-    size_t sites_count = (size_t)argc - 2;
+    static struct packet packets[HELD_MAX];
+    sites_count = (size_t)argc - 2;
     if (argc < 3 || sites_count > SITES_MAX)
-        die("usage: delay ONE_WAY_US FD...");
-    uint64_t delay_ns = (uint64_t)option_number("ONE_WAY_US", argv[1], 5e5) * 1000;
+        die("usage: delay DIALS FD...");
+    routes = dials_map(argv[1], ROUTES * sizeof *routes);
     for (size_t i = 0; i < sites_count; i++)
         sites[i] = (struct pollfd){(int)option_number("FD", argv[i + 2], 1e6), POLLIN, 0};
+    for (size_t i = 0; i < ROUTES; i++)
+        STAILQ_INIT(&held[i]);
+    for (size_t i = 0; i < HELD_MAX; i++)
+        STAILQ_INSERT_HEAD(&unused, &packets[i], place);
     (void)prctl(PR_SET_TIMERSLACK, 1000UL);
+    (void)prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL);
     for (;;) {
-        uint64_t now_ns = clock_ns(), due_ns = count > 0 ? held[first].due_ns : now_ns + delay_ns;
+        uint64_t due_ns = pass_due(), now_ns = clock_ns();
         struct timespec wait = {.tv_nsec = due_ns > now_ns ? (long)(due_ns - now_ns) : 0};
-        (void)ppoll(sites, sites_count, count > 0 ? &wait : NULL, NULL);
+        (void)ppoll(sites, sites_count, &wait, NULL);
         for (size_t i = 0; i < sites_count; i++)
             if (sites[i].revents != 0)
-                take(sites[i].fd, clock_ns() + delay_ns);
-        pass_due(sites, sites_count);
+                take(i);
     }
 }

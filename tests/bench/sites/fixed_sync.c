@@ -1,8 +1,9 @@
 /* fixed_sync.c - becomes a command whose every fsync and fdatasync only waits for a fixed time.
  *
- *     fixed_sync US COMMAND...
+ *     fixed_sync DIALS COMMAND...
  *
- * It uses seccomp, because Go calls the kernel without libc. */
+ * The file DIALS has that time in microseconds. It uses seccomp, because Go calls the kernel
+ * without libc. */
 #define _GNU_SOURCE
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -13,12 +14,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "tools/bench/measure.h"
+#include "tests/bench/sites/dials.h"
 
 enum { SYNCS_AT_ONCE = 4 };
 
 static int listener;
-static useconds_t sync_us;
+static const volatile uint32_t *sync_us;
 
 static void *answer_syncs(void *unused)
 {
@@ -27,7 +28,7 @@ static void *answer_syncs(void *unused)
         struct seccomp_notif call = {0};
         if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0)
             continue;
-        (void)usleep(sync_us);
+        (void)usleep(*sync_us);
         (void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND,
                     &(struct seccomp_notif_resp){.id = call.id});
     }
@@ -52,8 +53,8 @@ static int intercept_syncs(void)
 int main(int argc, char **argv)
 {
     if (argc < 3)
-        die("usage: fixed_sync US COMMAND...");
-    sync_us = (useconds_t)option_number("US", argv[1], 5e5);
+        die("usage: fixed_sync DIALS COMMAND...");
+    sync_us = dials_map(argv[1], sizeof *sync_us);
     listener = intercept_syncs();
     pid_t command = getpid(), child = listener < 0 ? -1 : fork();
     if (child < 0)

@@ -53,6 +53,8 @@ var workloads = map[string]func(){
 	"lock-orders-16":              lockOrders,
 	"holder-killed":               holderKilled,
 	"hold":                        hold,
+	"hold-until-lost":             holdUntilLost,
+	"write-steadily":              writeSteadily,
 	"election":                    func() { elect(false) },
 	"election-close":              func() { elect(true) },
 	"failover":                    func() { failover(false) },
