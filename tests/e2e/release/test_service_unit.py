@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Plays services.md on two machines with systemd, and disturbs the services that it starts.
+"""Plays services.md on two machines with systemd, and disturbs the services that it starts. It also runs the gateway's unit.
 
 A third machine runs the cell. COORD_SYSTEMD_ROOT names a root that an earlier run has left there."""
 
@@ -47,7 +47,7 @@ class Services(manual.Page):
         cls.root = pathlib.Path(os.environ.get("COORD_SYSTEMD_ROOT", top + "/root"))
         if not cls.root.exists():
             containers.bootstrap(cls.root)
-        containers.install_build(cls.root, ["postgresql", "procps"])
+        containers.install_build(cls.root, ["postgresql", "procps", "curl", "libmicrohttpd12"])
         (cls.root / "etc/hosts").write_text("127.0.0.1 localhost\n10.0.0.3 a b c\n")
 
     def setUp(self):
@@ -79,6 +79,25 @@ class Services(manual.Page):
     def stop_cleanly(self, machine):
         machine.run(f"systemctl stop {self.unit}")
         self.assertEqual((self.show(machine, "ActiveState"), self.show(machine, "Result")), ("inactive", "success"))
+
+    def test_a_gateway_keeps_a_lock_through_restarts_and_ends_it_at_a_stop(self):
+        machine, self.unit = self.machines[0], "coord-gateway@shop"
+        block, = manual.blocks("use/other-languages.md", "A systemd unit")
+        machine.run(block.text)
+        self.addCleanup(lambda: print(machine.attempt(f"journalctl -n 8 -u {self.unit}").stdout))
+        verified = machine.attempt(f"systemd-analyze verify --man=no {self.unit}.service")
+        self.assertEqual((verified.returncode, verified.stdout + verified.stderr), (0, ""))
+
+        def held(words):
+            said = machine.attempt(f"curl -s -X POST 127.0.0.1:7470/v1/locks{words}").stdout
+            return '"held"' in said and json.loads(said)
+        claim = cell.until(lambda: held(""" -d '{"path": "/a", "try": true}'"""), 60, "the lock is granted")
+        for command in ("restart", "kill --signal=KILL") * 5:
+            machine.run(f"systemctl {command} {self.unit}")
+            self.assertEqual(cell.until(lambda: held("/" + claim["id"]), 20, "the claim is resumed")["token"], claim["token"])
+        self.stop_cleanly(machine)
+        self.assertIn("(stopping)", machine.run(f"journalctl -u {self.unit}"))
+        machine.run("test ! -e /run/coord-gateway/shop/gateway-claims")
 
     def test_any_service(self):
         for machine in self.machines:
