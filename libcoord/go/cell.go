@@ -187,7 +187,11 @@ func (c *Cell) send(ctx context.Context, r request) (response, *Error) {
 	if err != nil {
 		return response{}, &Error{Code: ErrUnreachable, Text: "no answer from the gateway at " + c.address, Err: err}
 	}
-	return response{res.StatusCode, res.Header.Get("ETag"), body, res.Header.Get("Coord-Resumes") == "true"}, nil
+	resumes := res.Header.Get("Coord-Resumes") == "true"
+	if resumes && res.StatusCode == http.StatusRequestTimeout {
+		return response{}, &Error{Code: ErrUnreachable, Text: "no answer from the gateway at " + c.address, Err: errFarewell}
+	}
+	return response{res.StatusCode, res.Header.Get("ETag"), body, resumes}, nil
 }
 
 // refusal returns the error that an unexpected answer stands for.

@@ -74,10 +74,13 @@ func (e *Error) temporary() bool {
 	return false
 }
 
-// unsent reports whether no connection could be made.
+// errFarewell is what a restarting gateway leaves on an idle connection.
+var errFarewell = errors.New("it has closed the connection before the request")
+
+// unsent reports whether the request cannot have reached a gateway.
 func (e *Error) unsent() bool {
 	var op *net.OpError
-	return errors.As(e.Err, &op) && op.Op == "dial"
+	return errors.As(e.Err, &op) && op.Op == "dial" || e.Err == errFarewell
 }
 
 // A Reason says why a lock was lost. Later gateways may add reasons.

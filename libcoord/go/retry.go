@@ -42,7 +42,11 @@ func (r *retrier) again(ctx context.Context, c *Cell, path string, err *Error) b
 		return false
 	}
 	c.reportRetry(err.about(path))
-	pause(r.next(maxPause), ctx.Done())
+	limit := maxPause
+	if err.Code == ErrUnreachable && c.resumes() {
+		limit = restartPause
+	}
+	pause(r.next(limit), ctx.Done())
 	return true
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@ enum {
     LINGERING_MAX = 64, /* further ones are closed at once */
     OTHER_FDS = CLOSING_MAX + LINGERING_MAX + 128,
     LINGER_MS = 2000,
+    FAREWELL_BYTES = 256,
     SPARE_CONNECTIONS = 96, /* beside one for each request that may wait */
     NEWCOMERS_COUNT = 64,   /* so many of the newest connections get time to send their request */
 };
@@ -99,10 +101,23 @@ static void close_oldest(struct list *from)
     (void)shutdown(k->fd, SHUT_RDWR);
 }
 
+/* HTTP clients expect 408 on an idle connection, and may repeat the request (RFC 9110, 15.5.9). */
 void connections_close_idle(void)
 {
-    while (!list_empty(&others) || !list_empty(&claimants))
-        close_oldest(list_empty(&others) ? &claimants : &others);
+    static const char body[] = "{\"error\":\"UNAVAILABLE\",\"text\":\"the gateway is stopping\"}\n";
+    char farewell[FAREWELL_BYTES];
+    int length =
+        snprintf(farewell, sizeof(farewell),
+                 "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nCoord-Resumes: true\r\n"
+                 "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+                 strlen(body), body);
+    while (!list_empty(&others) || !list_empty(&claimants)) {
+        struct list *from = list_empty(&others) ? &claimants : &others;
+        const struct connection *k = container_of(from->next, struct connection, link);
+        if (k->x == NULL || k->x->status == 0) /* else its answer is being sent */
+            (void)send(k->fd, farewell, (size_t)length, MSG_DONTWAIT | MSG_NOSIGNAL);
+        close_oldest(from);
+    }
 }
 
 static void replace_one(void)

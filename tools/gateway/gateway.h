@@ -71,6 +71,8 @@ void connection_set_busy(struct MHD_Connection *c);
 void connection_set_idle(struct MHD_Connection *c, bool serves_claim);
 /* The connection will be closed while the client may still be sending. */
 void connection_linger(struct MHD_Connection *c);
+/* Tells the clients that a request which crosses the closing was not applied. The server must not
+ * run afterwards. */
 void connections_close_idle(void);
 
 /* ---- server.c: from libmicrohttpd to the handlers ---- */

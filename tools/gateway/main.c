@@ -84,6 +84,12 @@ static void turn(int64_t wait_ms)
     calls_run();
 }
 
+static void turn_without_requests(void)
+{
+    loop_iterate(STOPPING_TURN_MS);
+    coord_client_dispatch(gateway.client);
+}
+
 static bool is_finished(void)
 {
     return gateway.calls_count + gateway.watchers_count == 0 && calls_finish() &&
@@ -132,7 +138,7 @@ static void hand_over(const struct listener *listener)
         turn(STOPPING_TURN_MS);
     connections_close_idle();
     while (signals_count == 1 && loop_now_ms() < end_ms && is_at_rest() && !calls_finish())
-        turn(STOPPING_TURN_MS);
+        turn_without_requests();
 }
 
 /* New connections wait in the backlog meanwhile. */
@@ -140,10 +146,8 @@ static void resume(void)
 {
     claims_resume();
     int64_t end_ms = loop_now_ms() + LEFTOVERS_MS_MAX;
-    while (claims_have_leftovers() && loop_now_ms() < end_ms) {
-        loop_iterate(STOPPING_TURN_MS);
-        coord_client_dispatch(gateway.client);
-    }
+    while (claims_have_leftovers() && loop_now_ms() < end_ms)
+        turn_without_requests();
 }
 
 static int fail_to_listen(const char *address)

@@ -45,6 +45,7 @@ class Cell {
   #lines = new Map();
   /** @type {Map<Standing, Promise<unknown> | undefined>} a campaign has its promise */
   #standing = new Map();
+  #closings = 0;
 
   /** @param {api.CellOptions} [options] */
   constructor(options = {}) {
@@ -207,9 +208,15 @@ class Cell {
    */
   async *#watch(view, path, signal) {
     const call = new Standing(signal);
+    const closings = this.#closings;
     this.#standing.set(call, undefined);
     try {
-      yield* watch(this.#gateway, view, path, call.signal, this.#report);
+      for await (const value of watch(this.#gateway, view, path, call.signal, this.#report)) {
+        this.#standing.delete(call); // the caller may drop the generator without ending it
+        yield value;
+        if (closings !== this.#closings) return;
+        this.#standing.set(call, undefined);
+      }
     } catch (error) {
       if (!call.isClosing(error)) throw error;
     } finally {
@@ -297,6 +304,7 @@ class Cell {
   }
 
   async close() {
+    this.#closings++;
     for (const call of this.#standing.keys()) call.close();
     // The wait has a limit, because a leader's own work may be the caller.
     await wait({ promise: Promise.allSettled(this.#standing.values()), timeout: RELEASE_WAIT });

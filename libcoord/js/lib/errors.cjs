@@ -40,6 +40,11 @@ class LostError extends CoordError {
   }
 }
 
+/** What a restarting gateway leaves on an idle connection. */
+class Farewell extends Error {
+  message = "it has closed the connection before the request";
+}
+
 /**
  * Whether the same request may succeed later.
  * @param {CoordError} error
@@ -49,10 +54,11 @@ function isTemporary(error) {
 }
 
 /**
- * Whether no connection could be made.
+ * Whether the request cannot have reached a gateway.
  * @param {CoordError} error
  */
 function isUnsent(error) {
+  if (error.cause instanceof Farewell) return true;
   const cause = /** @type {{ syscall?: string, errors?: unknown[] } | undefined} */ (error.cause);
   // A name with several addresses fails with an AggregateError.
   return cause?.syscall === "connect" || cause?.syscall === "getaddrinfo" || !!cause?.errors;
@@ -67,4 +73,4 @@ function asFailure(error) {
   throw error;
 }
 
-module.exports = { CoordError, LostError, asFailure, isTemporary, isUnsent };
+module.exports = { CoordError, Farewell, LostError, asFailure, isTemporary, isUnsent };

@@ -6,7 +6,7 @@ const https = require("node:https");
 const { urlToHttpOptions } = require("node:url");
 
 const { Addresses } = require("./addresses.cjs");
-const { CoordError } = require("./errors.cjs");
+const { CoordError, Farewell } = require("./errors.cjs");
 
 const DEFAULT_ADDRESS = "http://127.0.0.1:7470";
 const IDLE_TIMEOUT = 60_000; // shorter than the gateway's
@@ -185,12 +185,14 @@ class Gateway {
           if (length > MAX_ANSWER_BYTES) request.destroy(new Error("the answer is too large"));
         });
         response.on("end", () => {
+          const resumes = response.headers["coord-resumes"] === "true";
+          if (resumes && response.statusCode === 408) return fail(new Farewell());
           clearTimeout(timer);
           resolve({
             status: response.statusCode ?? 0,
             etag: response.headers.etag ?? "",
             body: Buffer.concat(chunks),
-            resumes: response.headers["coord-resumes"] === "true",
+            resumes,
           });
         });
       });

@@ -86,7 +86,7 @@ class Retrier {
     this.reached ||= error.code !== "UNREACHABLE";
     if (!this.reached) return this.pauseForRestart(error);
     if (!isTemporary(error)) throw error;
-    return this.#pause(error, MAX_PAUSE);
+    return this.#pause(error, error.code === "UNREACHABLE" ? pauseLimit(this.#gateway) : MAX_PAUSE);
   }
 
   /**

@@ -441,6 +441,13 @@ class Restarts(Scene):
         self.g.start()
         limited.event("granted")
 
+    def test_a_write_that_crosses_the_closing_of_its_connection_is_repeated(self):
+        self.proxy.port = self.enterContext(gateways.Resuming(self.cell)).port
+        self.call("get").result()
+        self.proxy.rule = lambda _: Fate() if self.proxy.seen("PUT") else Fate(status=408, headers=b"Coord-Resumes: true\r\n")
+        self.call("put", if_absent=True).result()
+        self.assertEqual(len(self.proxy.seen("PUT")), 2)
+
     def test_all_calls_and_a_release_wait_for_a_gateway_that_resumes(self):
         self.connect(gateways.Resuming)
         for how in signal.SIGTERM, signal.SIGKILL:
@@ -456,8 +463,9 @@ class Restarts(Scene):
             for call in locks:
                 call.event("granted")
                 call.order("return")
-            for call in *locks, *others, leaving, staying.order("return"):
+            for call in *locks, *others, leaving:
                 call.result()
+            staying.order("return").result()
 
 
 class Errors(Scene):

@@ -2,6 +2,8 @@
 """A gateway with --state-dir leaves its claims to the next one, and no lock gets two holders."""
 
 import configparser
+import http.client
+import json
 import os
 import pathlib
 import resource
@@ -111,6 +113,16 @@ class Resumption(Scene):
             own.servers[0].resume()
             for claim in claims[::50]:
                 self.assertEqual(self.resumed(claim)["token"], claim["token"])
+
+    def test_a_request_that_crosses_the_closing_of_its_connection_is_told_so(self):
+        idle = http.client.HTTPConnection("127.0.0.1", self.own.port, cell.deadline(30))
+        self.addCleanup(idle.close)
+        idle.request("GET", "/readyz")
+        idle.getresponse().read()
+        self.own.stop(signal.SIGTERM)
+        idle.request("DELETE", "/v1/nodes/ready")
+        answer = idle.getresponse()
+        self.assertEqual((answer.status, answer.headers["Coord-Resumes"], json.load(answer)["error"]), (408, "true", "UNAVAILABLE"))
 
     def test_int_stops_for_good(self):
         self.contest()

@@ -29,6 +29,7 @@ class Fate:
     """What becomes of an exchange. Unless it has a `status`, the server gets the request."""
 
     status: int = 0  # the proxy answers with it
+    headers: bytes = b""  # of that answer
     gate: threading.Event | None = None  # the answer waits for it
     is_cut: bool = False  # the connection closes instead of the answer
 
@@ -84,7 +85,7 @@ class Proxy(contextlib.ExitStack):
         fate = self.rule(exchange)
         self.exchanges.append(exchange)
         if fate.status:
-            near.sendall(b"HTTP/1.1 %d Proxy\r\nContent-Length: 6\r\n\r\n<html>" % fate.status)
+            near.sendall(b"HTTP/1.1 %d Proxy\r\n%sContent-Length: 6\r\n\r\n<html>" % (fate.status, fate.headers))
             return True
         with socket.create_connection(("127.0.0.1", self.port)) as far:
             far.sendall(request)

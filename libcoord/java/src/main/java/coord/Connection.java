@@ -119,7 +119,10 @@ final class Connection {
     } catch (IOException | RuntimeException e) {
       fail(e);
     }
-    if (response != null) {
+    if (response != null && response.resumes() && response.status() == 408) {
+      // A restarting gateway leaves this on an idle connection.
+      fail(new ConnectException("it has closed the connection before the request"));
+    } else if (response != null) {
       finish(response, null);
     }
   }

@@ -72,7 +72,7 @@ public class CoordException extends RuntimeException {
     return TEMPORARY.contains(code);
   }
 
-  /** Whether no connection could be made. */
+  /** Whether the request cannot have reached a gateway. */
   boolean isUnsent() {
     return (
       getCause() instanceof ConnectException || getCause() instanceof HttpConnectTimeoutException

@@ -45,7 +45,8 @@ final class Retrier {
     if (!failure.isTemporary()) {
       throw failure;
     }
-    return pause(failure, Backoff.MAX_PAUSE);
+    boolean isRestart = failure.code().equals(CoordException.UNREACHABLE) && cell.gateway.resumes();
+    return pause(failure, isRestart ? Backoff.RESTART_PAUSE : Backoff.MAX_PAUSE);
   }
 
   /** The same for a call that waits only for a restart of the gateway. */
