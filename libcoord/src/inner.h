@@ -44,7 +44,7 @@ struct coord_session {
     struct stream *stream;
     struct conn *conn;    /* of `stream`, or of the one that is to be made when it is our turn */
     struct conn *target;  /* the server that `pure` has asked for; `conn` too, or behind it */
-    struct conn *detour;  /* the gateway for the next stream, or NULL */
+    struct conn *detour;  /* the forwarder for the next stream, or NULL */
     int64_t forwarded_ns; /* since when `conn` forwards `stream`; 0: it does not */
     bool located;         /* `pure` knows where the servers are */
     bool timer_fired;     /* and no message has come since */

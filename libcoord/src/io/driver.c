@@ -85,15 +85,15 @@ static void make_stream(struct coord_session *s)
 {
     if (!turn_take(s))
         return;
-    struct conn *gateway =
+    struct conn *forwarder =
         s->detour != NULL ? s->detour : route_remembered(s->target, ROUTE_SESSION);
-    if (gateway != NULL) {
-        s->conn = gateway;
+    if (forwarder != NULL) {
+        s->conn = forwarder;
         s->forwarded_ns = now_ns();
     }
-    s->stream =
-        conn_session_stream(s->conn, gateway != NULL ? s->target : NULL, s, &s->alone, &s->channel);
-    s->connect_until_ns = gateway != NULL ? NEVER_NS : route_wait_until(s->conn);
+    s->stream = conn_session_stream(s->conn, forwarder != NULL ? s->target : NULL, s, &s->alone,
+                                    &s->channel);
+    s->connect_until_ns = forwarder != NULL ? NEVER_NS : route_wait_until(s->conn);
     s->begins = true;
     s->link_made = true;
 }
@@ -160,10 +160,10 @@ static void lose_stream(struct coord_session *s, const char *why)
     session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
 }
 
-/* Makes a new stream to the same server. `gateway` may be NULL. */
-static void reroute(struct coord_session *s, struct conn *gateway)
+/* Makes a new stream to the same server. `forwarder` may be NULL. */
+static void reroute(struct coord_session *s, struct conn *forwarder)
 {
-    s->detour = gateway;
+    s->detour = forwarder;
     session_step(
         s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link, .again = true});
     s->detour = NULL;
@@ -176,26 +176,26 @@ static bool is_superseded(const struct coord_session *s)
 
 static void stop_waiting(struct coord_session *s)
 {
-    struct conn *gateway = route_after_wait(s->conn, s->stream, ROUTE_SESSION);
+    struct conn *forwarder = route_after_wait(s->conn, s->stream, ROUTE_SESSION);
     s->connect_until_ns = NEVER_NS;
-    if (gateway != NULL)
-        reroute(s, gateway);
+    if (forwarder != NULL)
+        reroute(s, forwarder);
     else if (proxy_is_used(s->client) && !stream_has_server(s->stream))
         lose_stream(s, stream_overdue(s->stream));
 }
 
 static void tick(struct coord_session *s)
 {
-    bool has_gateway = !s->begins && s->conn != s->target;
+    bool is_forwarded = !s->begins && s->conn != s->target;
     if (s->stream == NULL && s->conn != NULL && !s->closed)
         make_stream(s); /* it may be our turn */
     else if (is_superseded(s))
         reroute(s, s->forwarded_ns != 0 ? s->conn : NULL);
     else if (s->begins && s->connect_until_ns <= now_ns())
         stop_waiting(s);
-    else if (has_gateway && s->target->heard_ns > ns_max(s->forwarded_ns, s->target->forwarded_ns))
+    else if (is_forwarded && s->target->heard_ns > ns_max(s->forwarded_ns, s->target->forwarded_ns))
         reroute(s, NULL);
-    else if (has_gateway)
+    else if (is_forwarded)
         route_probe(s->target);
 }
 
@@ -237,7 +237,7 @@ static void note_dead_end(struct coord_session *s)
 static void note_attached(struct coord_session *s)
 {
     uint64_t term = client_session_term(s->pure);
-    if (s->conn->member != 0 && s->conn->member == (uint16_t)term) /* the gateway itself leads */
+    if (s->conn->member != 0 && s->conn->member == (uint16_t)term) /* the forwarder itself leads */
         s->target = s->conn;
     route_worked(s->target, s->conn);
     leader_watch_attached(&s->client->leader_watch, term, s->target);
@@ -552,7 +552,7 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
 
 static void take_end(struct coord_session *s, enum h2_outcome outcome, const char *why)
 {
-    struct conn *gateway = NULL;
+    struct conn *forwarder = NULL;
     if (outcome != H2_OK)
         unreached_note_failure(s->conn, why, stream_cause(s->stream));
     if (outcome == H2_UNAUTHENTICATED)
@@ -560,9 +560,9 @@ static void take_end(struct coord_session *s, enum h2_outcome outcome, const cha
     else if (s->begins)
         note_dead_end(s);
     if (s->begins && s->forwarded_ns == 0)
-        gateway = route_after_end(s->conn, s->stream, ROUTE_SESSION);
-    if (gateway != NULL)
-        reroute(s, gateway);
+        forwarder = route_after_end(s->conn, s->stream, ROUTE_SESSION);
+    if (forwarder != NULL)
+        reroute(s, forwarder);
     else
         lose_stream(s, outcome != H2_OK ? why : "not the leader");
 }

@@ -22,10 +22,10 @@ enum {
 /* The call to one server. */
 struct leg {
     struct unary *unary;
-    struct conn *conn;    /* NULL: the address is none */
-    struct conn *gateway; /* that forwards `stream` to it, or NULL */
-    uint32_t channel;     /* of the server that `stream` goes to */
-    int64_t detour_ns;    /* when a gateway may take over; NEVER_NS: not for the wait */
+    struct conn *conn;      /* NULL: the address is none */
+    struct conn *forwarder; /* that forwards `stream` to it, or NULL */
+    uint32_t channel;       /* of the server that `stream` goes to */
+    int64_t detour_ns;      /* when a forwarder may take over; NEVER_NS: not for the wait */
     bool may_detour;
     struct stream *stream; /* owned; NULL unless it is under way */
     int64_t begun_ns;
@@ -119,12 +119,12 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
 
 static struct conn *server_of(const struct leg *l)
 {
-    return l->gateway != NULL ? l->gateway : l->conn;
+    return l->forwarder != NULL ? l->forwarder : l->conn;
 }
 
 static struct unary_way way_of(const struct leg *l)
 {
-    return (struct unary_way){l->conn, server_of(l), l->channel, l->gateway != NULL};
+    return (struct unary_way){l->conn, server_of(l), l->channel, l->forwarder != NULL};
 }
 
 static enum route_user user_of(const struct leg *l)
@@ -161,8 +161,8 @@ static void leg_send(struct leg *l)
         .method = "/coord.v1.Coord/ExecuteAt", .message = on_message, .end = on_end};
     atomic_fetch_add(&l->unary->references, 1);
     l->sends_count++;
-    if (l->gateway != NULL)
-        l->stream = conn_call(l->gateway, l->conn, &forwarded, l, &l->channel);
+    if (l->forwarder != NULL)
+        l->stream = conn_call(l->forwarder, l->conn, &forwarded, l, &l->channel);
     else if (l->unary->asks_status && l->unary->client->is_short_lived)
         l->stream = conn_call(l->conn, NULL, &early, l, &l->channel);
     else
@@ -180,12 +180,12 @@ static void leg_drop(struct leg *l)
     buffer_release(&l->answer);
 }
 
-/* The request has not arrived. With a NULL gateway it goes to the member's own address again, which
- * may merely be slow, and otherwise yields the reason for the failure. */
-static void leg_reroute(struct leg *l, struct conn *gateway)
+/* The request has not arrived. With a NULL forwarder it goes to the member's own address again,
+ * which may merely be slow, and otherwise yields the reason for the failure. */
+static void leg_reroute(struct leg *l, struct conn *forwarder)
 {
     leg_drop(l);
-    l->gateway = gateway;
+    l->forwarder = forwarder;
     l->may_detour = false;
     l->detour_ns = NEVER_NS;
     l->sends_count = 0;
@@ -195,16 +195,16 @@ static void leg_reroute(struct leg *l, struct conn *gateway)
 /* After the end of its stream. False if there is no other way. */
 static bool leg_tries_other_way(struct leg *l, const char *why)
 {
-    struct conn *gateway = l->may_detour ? route_after_end(l->conn, l->stream, user_of(l)) : NULL;
-    if (l->gateway != NULL && route_was_declined(l->stream) && !l->unary->search.seeks_leader) {
+    struct conn *forwarder = l->may_detour ? route_after_end(l->conn, l->stream, user_of(l)) : NULL;
+    if (l->forwarder != NULL && route_was_declined(l->stream) && !l->unary->search.seeks_leader) {
         note_dead_end(l);
         route_failed(l->conn);
-    } else if (gateway == NULL) {
+    } else if (forwarder == NULL) {
         return false;
     } else {
         unreached_note_failure(l->conn, why, stream_cause(l->stream));
     }
-    leg_reroute(l, gateway);
+    leg_reroute(l, forwarder);
     return true;
 }
 
@@ -265,7 +265,7 @@ static bool leg_explains_failure(const struct leg *l, unsigned cause)
 {
     if (cause == CAUSE_NO_ANSWER && now_ns() >= ns_min(l->unary->search.deadline_ns, l->detour_ns))
         return !unreached_has_failure(l->conn);
-    return l->gateway == NULL || l->stream == NULL ||
+    return l->forwarder == NULL || l->stream == NULL ||
            stream_status(l->stream) != STATUS_UNIMPLEMENTED;
 }
 
@@ -282,7 +282,7 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
         conn_heard(server_of(l), l->channel);
         route_worked(l->conn, server_of(l));
         proxy_member_reached(server_of(l));
-        u->was_forwarded |= l->gateway != NULL;
+        u->was_forwarded |= l->forwarder != NULL;
     } else if (l->conn != NULL && !u->search.is_direct) {
         conn_failed(l->conn);
         if (leg_explains_failure(l, cause))
@@ -346,17 +346,17 @@ static void leg_choose_way(struct leg *l)
     if (u->search.is_direct || u->search.finds_cell ||
         (l->conn->is_mapped && u->replies != NULL && u->legs_count > 1))
         return;
-    l->gateway = route_remembered(l->conn, user_of(l));
-    l->may_detour = l->gateway == NULL;
+    l->forwarder = route_remembered(l->conn, user_of(l));
+    l->may_detour = l->forwarder == NULL;
     if (l->may_detour)
         l->detour_ns = route_wait_until(l->conn);
 }
 
 static void leg_stop_waiting(struct leg *l)
 {
-    struct conn *gateway = route_after_wait(l->conn, l->stream, user_of(l));
-    if (gateway != NULL)
-        leg_reroute(l, gateway);
+    struct conn *forwarder = route_after_wait(l->conn, l->stream, user_of(l));
+    if (forwarder != NULL)
+        leg_reroute(l, forwarder);
     else if (l->unary->search.seeks_leader && proxy_is_used(l->unary->client) &&
              !stream_has_server(l->stream))
         leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);

@@ -168,8 +168,9 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    bool again;   /* there is a better way to the same server, so it is tried again at once */
-    bool greeted; /* with TIME: a gateway has taken the stream, and the leader has yet to answer */
+    bool again; /* there is a better way to the same server, so it is tried again at once */
+    bool
+        greeted; /* with TIME: a forwarder has taken the stream, and the leader has yet to answer */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;

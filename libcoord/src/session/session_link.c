@@ -289,7 +289,7 @@ void client_link_tick(struct client_session *s, const struct client_event *event
     bool judges = event->kind == CLIENT_EVENT_TIME;
     if (judges && silence_at(s) <= s->now_ns)
         excuse(s, event->late_ns);
-    /* The gateway ends the stream when another member leads. A new Attach would only add load. */
+    /* The forwarder ends the stream when another member leads. A new Attach would only add load. */
     if (event->greeted && s->link == CLIENT_LINK_BEGINNING && silence_at(s) <= s->now_ns)
         s->excused_until_ns =
             s->link_since_ns + ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART);
