@@ -42,19 +42,13 @@ struct coord_session {
     struct client_effects out;
     struct member_streams *streams; /* owned by byzantine_transport, which has no `stream` */
     struct stream *stream;
-    struct conn *conn;    /* of `stream`, or of the one that is to be made when it is our turn */
-    struct conn *target;  /* the server that `pure` has asked for; `conn` too, or behind it */
-    struct conn *detour;  /* the forwarder for the next stream, or NULL */
-    int64_t forwarded_ns; /* since when `conn` forwards `stream`; 0: it does not */
-    bool located;         /* `pure` knows where the servers are */
-    bool timer_fired;     /* and no message has come since */
+    struct way way;      /* of `stream` */
+    struct conn *target; /* that `pure` has asked for, or NULL; the way may wait for its turn */
+    bool located;        /* `pure` knows where the servers are */
+    bool timer_fired;    /* and no message has come since */
     uint64_t link;
-    uint32_t channel;            /* of `conn`, that `stream` was made on */
-    bool alone;                  /* with `conn`, when `stream` was made */
-    int64_t connect_until_ns;    /* `stream` is given up then unless its connection stands */
+    bool alone;                  /* with its server, when `stream` was made */
     bool renews;                 /* counted in client->renewing_count */
-    bool looks_out;              /* counted in client->leader_watch */
-    bool begins;                 /* nothing has come on `stream` yet: our turn is not over */
     enum turn turn;              /* client.mutex */
     struct list in_turn;         /* client.mutex: in client->turns_waiting */
     bool link_made, link_failed; /* to be told to the pure session */
@@ -114,7 +108,6 @@ void survivor_add(struct coord_session *s);
 /* True: it was one, and the caller now has the application's reference. */
 bool survivor_take(struct coord_session *s);
 /* For conn.c. */
-extern const struct stream_calls session_stream_calls;
 void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *reply,
                        struct conn *from, uint32_t member);
 

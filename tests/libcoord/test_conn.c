@@ -26,11 +26,20 @@ static struct conn *known(struct conn *c)
     return c;
 }
 
+static struct conn *leader_of(coord_client *client)
+{
+    struct conn *leader = conn_of(search_lock(client)->leader);
+    search_unlock(client);
+    return leader;
+}
+
 static int connections(coord_client *client)
 {
     int count = 0;
-    for (struct list *at = client->conns.next; at != &client->conns; at = at->next)
-        count += container_of(at, struct conn, link)->channel != NULL;
+    const struct client_search *search = search_lock(client);
+    for (struct remote *r = NULL; (r = search_next(search, r)) != NULL;)
+        count += conn_of(r)->channels[0] != NULL;
+    search_unlock(client);
     return count;
 }
 
@@ -69,10 +78,10 @@ static void test_conn__a_session_that_ended_leaves_word_of_the_leader(void)
 {
     coord_client *client = open_client(&cell);
     coord_session *session = open_session(client);
-    const struct conn *leader = client->leader;
+    const struct conn *leader = leader_of(client);
     CU_ASSERT_PTR_NOT_NULL(leader);
     CU_ASSERT_EQUAL(coord_session_close(session, DEADLINE_MS), COORD_OK);
-    CU_ASSERT_PTR_EQUAL(client->leader, leader);
+    CU_ASSERT_PTR_EQUAL(leader_of(client), leader);
     coord_client_close(client);
 }
 
@@ -80,12 +89,12 @@ static void test_conn__the_connection_that_found_the_leader_is_kept(void)
 {
     coord_client *client = open_client(&cell);
     coord_session *session = open_session(client);
-    char leader[sizeof client->leader->text];
-    memcpy(leader, client->leader->text, sizeof leader);
+    char leader[sizeof leader_of(client)->text];
+    memcpy(leader, leader_of(client)->text, sizeof leader);
     close_all(client, session);
 
     CU_ASSERT_EQUAL_FATAL(coord_client_open(leader, NULL, &client), COORD_OK);
-    CU_ASSERT_STRING_EQUAL(client->leader->text, leader);
+    CU_ASSERT_STRING_EQUAL(leader_of(client)->text, leader);
     CU_ASSERT_EQUAL(connections(client), 1);
     coord_client_close(client);
 }
@@ -93,9 +102,9 @@ static void test_conn__the_connection_that_found_the_leader_is_kept(void)
 static bool is_closed(void *context)
 {
     struct conn *c = context;
-    pthread_mutex_lock(&c->mutex);
-    bool closed = c->channel == NULL;
-    pthread_mutex_unlock(&c->mutex);
+    (void)search_lock(c->client);
+    bool closed = c->channels[0] == NULL;
+    search_unlock(c->client);
     return closed;
 }
 
@@ -103,20 +112,20 @@ static void test_conn__it_is_left_with_the_leader(void)
 {
     coord_client *client = open_client(&cell);
     coord_session *session = open_session(client);
-    struct conn *leader = known(client->leader);
+    struct conn *leader = known(leader_of(client));
     uint32_t member = (uint32_t)(strtoul(strrchr(leader->text, ':') + 1, NULL, 10) -
                                  (unsigned long)cell.port + 1);
     cell_signal(&cell, member, SIGSTOP);
     CU_ASSERT_TRUE(eventually(is_closed, leader, DEADLINE_MS));
-    CU_ASSERT_PTR_NOT_EQUAL(client->leader, leader);
+    CU_ASSERT_PTR_NOT_EQUAL(leader_of(client), leader);
     cell_signal(&cell, member, SIGCONT);
     close_all(client, session);
 }
 
 static struct conn *conn_to(coord_client *client, uint32_t member)
 {
-    for (struct list *at = client->conns.next; at != &client->conns; at = at->next) {
-        struct conn *c = container_of(at, struct conn, link);
+    for (struct remote *r = NULL; (r = search_next(&client->search, r)) != NULL;) {
+        struct conn *c = conn_of(r);
         if (strtoul(strrchr(c->text, ':') + 1, NULL, 10) == (unsigned long)cell.port + member - 1)
             return c;
     }
@@ -127,9 +136,9 @@ static bool is_doubted_when_asked(void *context)
 {
     struct conn *c = context;
     ask_all(c->client);
-    pthread_mutex_lock(&c->mutex);
-    bool doubted = c->doubted;
-    pthread_mutex_unlock(&c->mutex);
+    (void)search_lock(c->client);
+    bool doubted = c->remote.is_doubted;
+    search_unlock(c->client);
     return doubted;
 }
 
@@ -138,15 +147,15 @@ static void test_conn__after_calls_without_an_answer_another_is_made(void)
 {
     coord_client *client = client_that_knows_the_leader();
     ask_all(client);
-    uint32_t member = conn_to(client, 1) == client->leader ? 2 : 1;
+    uint32_t member = conn_to(client, 1) == leader_of(client) ? 2 : 1;
     struct conn *c = known(conn_to(client, member));
-    uint32_t channels_count = c->channels_count;
+    uint32_t channels_count = c->remote.number;
     cell_signal(&cell, member, SIGSTOP);
     CU_ASSERT_TRUE(eventually(is_doubted_when_asked, c, DEADLINE_MS));
     cell_signal(&cell, member, SIGCONT);
-    CU_ASSERT_EQUAL(c->channels_count, channels_count);
+    CU_ASSERT_EQUAL(c->remote.number, channels_count);
     ask_all(client);
-    CU_ASSERT_EQUAL(c->channels_count, channels_count + 1);
+    CU_ASSERT_EQUAL(c->remote.number, channels_count + 1);
     coord_client_close(client);
 }
 
@@ -172,9 +181,9 @@ static void *ask_patiently(void *context)
 static bool is_used(void *context)
 {
     struct conn *c = context;
-    pthread_mutex_lock(&c->mutex);
-    bool used = c->users_count > 0;
-    pthread_mutex_unlock(&c->mutex);
+    (void)search_lock(c->client);
+    bool used = c->remote.users_count > 0;
+    search_unlock(c->client);
     return used;
 }
 
@@ -182,7 +191,7 @@ static void test_conn__it_is_doubted_also_while_others_wait(void)
 {
     coord_client *client = client_that_knows_the_leader();
     ask_all(client);
-    uint32_t member = conn_to(client, 1) == client->leader ? 2 : 1;
+    uint32_t member = conn_to(client, 1) == leader_of(client) ? 2 : 1;
     struct conn *c = known(conn_to(client, member));
     cell_signal(&cell, member, SIGSTOP);
     pthread_t other;
@@ -197,21 +206,21 @@ static void test_conn__it_is_doubted_also_while_others_wait(void)
 /* As if it were old, and a call had begun so long ago and got no answer. */
 static bool is_doubted_after(struct conn *c, int64_t waited_ms)
 {
-    pthread_mutex_lock(&c->mutex);
-    c->channel_since_ns = now_ns() - ms_to_ns(2 * CONN_TRUSTED_MS);
-    c->asked_ns = now_ns() - ms_to_ns(waited_ms);
-    pthread_mutex_unlock(&c->mutex);
-    conn_unanswered(c, c->channels_count);
-    return c->doubted;
+    (void)search_enter(c->client);
+    c->remote.connections[0].since_ns = now_ns() - ms_to_ns(2 * SEARCH_TRUSTED_MS);
+    c->remote.asked_ns = now_ns() - ms_to_ns(waited_ms);
+    remote_unanswered(&c->remote, c->remote.number);
+    search_leave(c->client);
+    return c->remote.is_doubted;
 }
 
 static void test_conn__a_slow_server_that_answers_others_keeps_it(void)
 {
     coord_client *client = client_that_knows_the_leader();
-    struct conn *c = known(client->leader);
+    struct conn *c = known(leader_of(client));
     ask_all(client);
     CU_ASSERT_FALSE(is_doubted_after(c, DEADLINE_MS));
-    atomic_store(&c->heard_ns, now_ns() - ms_to_ns(2 * DEADLINE_MS));
+    c->remote.heard_ns = now_ns() - ms_to_ns(2 * DEADLINE_MS);
     CU_ASSERT_FALSE(is_doubted_after(c, 0));
     CU_ASSERT_TRUE(is_doubted_after(c, DEADLINE_MS));
     coord_client_close(client);
@@ -240,9 +249,9 @@ static bool is_renewed(void *context)
 static bool has_keepalives(void *context)
 {
     struct conn *c = context;
-    pthread_mutex_lock(&c->mutex);
+    (void)search_lock(c->client);
     bool has = c->keepalive != NULL;
-    pthread_mutex_unlock(&c->mutex);
+    search_unlock(c->client);
     return has;
 }
 
@@ -252,10 +261,10 @@ static void test_conn__a_session_alone_has_one_stream(void)
     coord_session *session = open_session(client);
     struct lease lease = {session, believed_until_ns(session)};
     CU_ASSERT_TRUE(eventually(is_renewed, &lease, DEADLINE_MS));
-    CU_ASSERT_FALSE(has_keepalives(client->leader));
+    CU_ASSERT_FALSE(has_keepalives(leader_of(client)));
 
     coord_session *second = open_session(client);
-    CU_ASSERT_TRUE(eventually(has_keepalives, client->leader, DEADLINE_MS));
+    CU_ASSERT_TRUE(eventually(has_keepalives, leader_of(client), DEADLINE_MS));
     CU_ASSERT_EQUAL(coord_session_close(second, DEADLINE_MS), COORD_OK);
     close_all(client, session);
 }
@@ -263,8 +272,8 @@ static void test_conn__a_session_alone_has_one_stream(void)
 static bool is_doubted(void *context)
 {
     struct conn *c = context;
-    conn_doubt(c, c->channels_count, now_ns());
-    return c->doubted;
+    conn_doubt(c, c->remote.number, now_ns());
+    return c->remote.is_doubted;
 }
 
 static void test_conn__another_channel_leaves_the_streams_of_the_first_alone(void)
@@ -272,17 +281,17 @@ static void test_conn__another_channel_leaves_the_streams_of_the_first_alone(voi
     coord_client *client = open_client(&cell);
     coord_session *first = open_session(client), *second = open_session(client);
     const struct stream *before = first->stream;
-    uint32_t channel = first->channel;
-    CU_ASSERT_TRUE(eventually(is_doubted, client->leader, DEADLINE_MS)); /* when it is not new */
+    uint32_t channel = first->way.connection;
+    CU_ASSERT_TRUE(eventually(is_doubted, leader_of(client), DEADLINE_MS)); /* when it is not new */
     coord_session *third = open_session(client);
-    CU_ASSERT_EQUAL(third->channel, channel + 1);
-    conn_doubt(client->leader, channel, now_ns()); /* it is gone already */
+    CU_ASSERT_EQUAL(third->way.connection, channel + 1);
+    conn_doubt(leader_of(client), channel, now_ns()); /* it is gone already */
 
     struct lease lease = {first, believed_until_ns(first)};
     CU_ASSERT_TRUE(eventually(is_renewed, &lease, DEADLINE_MS));
     CU_ASSERT_PTR_EQUAL(first->stream, before);
     coord_session *fourth = open_session(client);
-    CU_ASSERT_EQUAL(fourth->channel, channel + 1);
+    CU_ASSERT_EQUAL(fourth->way.connection, channel + 1);
     CU_ASSERT_EQUAL(coord_session_close(fourth, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_close(third, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_close(second, DEADLINE_MS), COORD_OK);

@@ -56,7 +56,7 @@ static void test_search__who_has_no_state_is_passed_over(void)
     for (int i = 0; i < READS; i++)
         CU_ASSERT_EQUAL(read_of_leader(client), COORD_OK);
 
-    uint32_t leader = member_of(client->leader->text);
+    uint32_t leader = member_of(client->search.leader->address);
     client->endpoints->count = 0;
     for (uint32_t member = 1; member <= CELL_MEMBERS; member++) {
         char address[32];
@@ -78,7 +78,7 @@ static void read_stale(coord_client *client)
 static void test_search__a_silent_server_is_waited_for_once(void)
 {
     coord_client *client = open_client(&cell);
-    uint32_t silent = member_of(client->leader->text) % CELL_MEMBERS + 1;
+    uint32_t silent = member_of(client->search.leader->address) % CELL_MEMBERS + 1;
     char address[32];
     (void)snprintf(address, sizeof address, "127.0.0.1:%d", cell.port + (int)silent - 1);
     struct conn *c = conn_get(client, address);
@@ -87,13 +87,13 @@ static void test_search__a_silent_server_is_waited_for_once(void)
     CU_ASSERT_EQUAL_FATAL(coord_status_get(client, DEADLINE_MS, &status), COORD_OK);
     coord_status_free(status); /* now there is a connection to each */
     cell_signal(&cell, silent, SIGSTOP);
-    for (int i = 0; i < READS && !conn_failed_lately(c); i++)
+    for (int i = 0; i < READS && !remote_failed_lately(&c->remote); i++)
         read_stale(client);
-    CU_ASSERT(conn_failed_lately(c));
-    int64_t failed_ns = atomic_load(&c->failed_ns);
+    CU_ASSERT(remote_failed_lately(&c->remote));
+    int64_t failed_ns = c->remote.failed_ns;
     for (int i = 0; i < READS; i++)
         read_stale(client);
-    CU_ASSERT_EQUAL(atomic_load(&c->failed_ns), failed_ns);
+    CU_ASSERT_EQUAL(c->remote.failed_ns, failed_ns);
     cell_signal(&cell, silent, SIGCONT);
     coord_client_close(client);
 }

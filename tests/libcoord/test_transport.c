@@ -114,7 +114,7 @@ static void open_stream(void)
     static const struct stream_calls calls = {"/test/Stream", false,      JOINED_BYTES,
                                               false,          on_message, on_end};
     uint32_t channel;
-    stream = conn_call(conn_get(client, peer.address), NULL, &calls, NULL, &channel);
+    stream = conn_call(conn_get(client, peer.address), &calls, NULL, &channel);
     stream_send(stream, BYTES("a"));
 }
 

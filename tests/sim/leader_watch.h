@@ -1,6 +1,6 @@
 /* leader_watch.h - a client's stream to another server, which names the next leader.
  *
- * It stands for libcoord/src/io/leader_watch.c, and suffers the faults of every channel. */
+ * It stands for libcoord/src/search/lookout.c, and suffers the faults of every channel. */
 #ifndef TESTS_SIM_LEADER_WATCH_H
 #define TESTS_SIM_LEADER_WATCH_H
 

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "coordd/os/log.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/ops/member_list.h"
 #include "tools/zookeeper/relay.h"
@@ -60,8 +59,12 @@ static bool lacks_uplink(const struct relay *r)
 
 static bool has_other_way(const struct uplink *u)
 {
-    return u->server != u->target && (u->server->superseded >= u->channel ||
-                                      route_remembered(u->target, ROUTE_CALL) != u->server);
+    const struct way *w = &u->way;
+    (void)search_enter(u->relay->client);
+    bool has = w->server != w->target &&
+               (way_is_superseded(w) || way_forwarder(w->target, w->kind) != w->server);
+    search_leave(u->relay->client);
+    return has;
 }
 
 /* An uplink that is heard keeps its connections: a deposed leader ends it itself. */
@@ -79,9 +82,7 @@ static void follow(struct relay *r, const char *address, uint32_t member)
     struct conn *server = conn_get(r->client, address);
     if (server == NULL || !lacks_uplink(r) || all.opening || all.suspect)
         return;
-    const struct conn *forwarder = route_remembered(server, ROUTE_CALL);
-    r->search.tries_left = (forwarder != NULL ? forwarder : server)->is_proxy ? PROXY_TRIES_MAX : 0;
-    uplink_open(r, server, member);
+    r->search.tries_left = uplink_open(r, server, member)->way.is_proxied ? PROXY_TRIES_MAX : 0;
 }
 
 /* Silence uses the tries up faster: the leader may merely be slow. */
@@ -89,29 +90,14 @@ bool leader_tries_again(struct uplink *u, bool was_silent)
 {
     struct relay *r = u->relay;
     struct search *s = &r->search;
-    struct conn *server = u->target;
+    struct conn *server = conn_of(u->way.target);
     uint32_t member = u->member;
     if (u->begun || s->tries_left == 0)
         return false;
     s->tries_left = was_silent ? s->tries_left / 2 : s->tries_left - 1;
     uplink_drop(u, "");
-    uplink_open(r, server, member);
+    (void)uplink_open(r, server, member);
     return true;
-}
-
-/* After a round without a leader. If the members do not answer at their own addresses, a balancer
- * gets a new connection whenever the old one has missed the leader. */
-static void doubt_proxies(struct relay *r)
-{
-    struct address_list endpoints = {.count = 0};
-    client_endpoints(r->client, &endpoints);
-    for (uint32_t i = 0; i < endpoints.count; i++) {
-        struct conn *server = conn_get(r->client, endpoints.list[i]);
-        if (server != NULL && server->is_proxy)
-            conn_doubt(server, server->channels_count, r->search.asked_ns);
-        else if (server != NULL && conn_failed_lately(server))
-            (void)proxy_member_deadline(server);
-    }
 }
 
 static void on_found(void *context)
@@ -123,8 +109,10 @@ static void on_found(void *context)
     s->unary = NULL;
     s->next_ns =
         now + ns_min(ns_max(age_ns / PAUSE_PART, ms_to_ns(PAUSE_MS_MIN)), ms_to_ns(PAUSE_MS_MAX));
-    if (s->found.answer == NULL)
-        doubt_proxies(r);
+    if (s->found.answer == NULL) {
+        way_none_found(search_enter(r->client), s->asked_ns);
+        search_leave(r->client);
+    }
     if (client_is_byzantine(r->client)) { /* any liar may claim to lead */
         leader_explain(r, "a Byzantine cell does not serve ZooKeeper's protocol");
     } else if (s->found.answer != NULL && !r->stops) {

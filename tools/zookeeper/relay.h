@@ -70,9 +70,9 @@ struct connection {
 /* A stream to the leader. */
 struct uplink {
     struct relay *relay;
-    struct list link;             /* in relay.uplinks */
-    struct conn *target, *server; /* the leader; the same, or the forwarder to it */
-    uint32_t member, channel;
+    struct list link; /* in relay.uplinks */
+    struct way way;   /* to the leader */
+    uint32_t member;
     struct stream *stream; /* owned; NULL once dropped, and the end of the stream frees the rest */
     struct avl connections;
     struct buffer batch; /* a ZooKeeperRequest */
@@ -150,7 +150,7 @@ void connections_end_warnings(struct relay *r);
 
 /* ---- streams to the leader (uplink.c) ---- */
 
-void uplink_open(struct relay *r, struct conn *target, uint32_t member);
+struct uplink *uplink_open(struct relay *r, struct conn *target, uint32_t member);
 /* Closes its connections. */
 void uplink_drop(struct uplink *u, const char *why);
 /* One that has begun, or NULL. The relay counts as serving while there is one. */

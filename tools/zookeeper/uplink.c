@@ -7,7 +7,6 @@
 #include "coordd/os/log.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/unpack.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 #include "tools/zookeeper/relay.h"
 
@@ -125,8 +124,18 @@ void uplink_drop(struct uplink *u, const char *why)
     buffer_release(&u->batch);
     stream_drop(u->stream);
     u->stream = NULL;
-    conn_leave(u->server);
+    (void)search_lock(r->client);
+    way_end(&u->way);
+    search_leave(r->client);
     connections_take_stats(r);
+}
+
+/* The search asks the server last. */
+static void avoid_server(const struct uplink *u)
+{
+    (void)search_lock(u->relay->client);
+    remote_failed(u->way.server);
+    search_unlock(u->relay->client);
 }
 
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
@@ -134,8 +143,8 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     struct uplink *u = owner;
     if (u->stream == stream) {
         if (outcome == H2_UNAUTHENTICATED)
-            conn_refused(u->server, u->channel, why);
-        conn_failed(u->server);
+            conn_refused(conn_of(u->way.server), u->way.connection, why);
+        avoid_server(u);
         if (outcome == H2_UNIMPLEMENTED) /* a Coord server, as it has told its status */
             why = "the leader runs an older release, which does not serve ZooKeeper's protocol";
         uplink_drop(u, why[0] != '\0' ? why : "the server ended the stream");
@@ -158,14 +167,15 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
         return;
     }
     if (uplink_any(r) == NULL)
-        LOG_INFO("leader", log_number("member", u->member), log_text("address", u->server->text));
+        LOG_INFO("leader", log_number("member", u->member),
+                 log_text("address", u->way.server->address));
     u->begun = true;
     r->tree_epoch = r->leader_epoch = answer->epoch;
     r->search.logged[0] = '\0';
     client_learn_epoch(r->client, answer->epoch);
-    conn_begun(u->server, u->channel);
-    conn_leads(u->target);
-    proxy_member_reached(u->server);
+    (void)search_enter(r->client);
+    way_attached(&u->way, 0);
+    search_leave(r->client);
 }
 
 static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
@@ -185,7 +195,9 @@ static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
         connections_take_stats(r);
     }
     if (reply->redirect != NULL && u->stream != NULL) {
-        conn_misled(u->server, u->channel);
+        (void)search_enter(r->client);
+        remote_misled(u->way.server, u->way.connection);
+        search_leave(r->client);
         unreached_note_leader(r->client, reply->redirect->address);
         if (!leader_tries_again(u, false))
             uplink_drop(u, "the member does not lead any more");
@@ -202,7 +214,9 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     u->probed_ns = 0;
     u->is_suspect = false;
     timer_set(&u->timer, u->heard_ns + ms_to_ns(PROBE_MS));
-    conn_heard(u->server, u->channel);
+    (void)search_lock(u->relay->client);
+    way_heard(&u->way);
+    search_unlock(u->relay->client);
     const Coord__V1__ZooKeeperReply *reply =
         unpack_message(arena, &coord__v1__zoo_keeper_reply__descriptor, bytes);
     if (reply != NULL)
@@ -234,7 +248,7 @@ static void on_timer(struct timer *timer)
     }
     int64_t waited_ms = (now - u->probed_ns) / NS_PER_MS - trips_ms;
     if (waited_ms >= GIVE_UP_MS) {
-        conn_doubt(u->server, u->channel, u->probed_ns);
+        conn_doubt(conn_of(u->way.server), u->way.connection, u->probed_ns);
         uplink_drop(u, stream_overdue(u->stream));
         return;
     }
@@ -242,29 +256,29 @@ static void on_timer(struct timer *timer)
         return;
     u->is_suspect = waited_ms >= SUSPECT_MS;
     if (u->is_suspect)
-        conn_failed(u->server); /* the search asks it last */
+        avoid_server(u);
     timer_set(timer, u->probed_ns + ms_to_ns(trips_ms + (u->is_suspect ? GIVE_UP_MS : SUSPECT_MS)));
 }
 
-void uplink_open(struct relay *r, struct conn *target, uint32_t member)
+struct uplink *uplink_open(struct relay *r, struct conn *target, uint32_t member)
 {
     static const struct stream_calls calls = {.method = "/coord.v1.Relay/ZooKeeper",
                                               .joined_bytes_max = BATCH_BYTES,
                                               .message = on_message,
                                               .end = on_end};
     Coord__V1__ZooKeeperRequest first = COORD__V1__ZOO_KEEPER_REQUEST__INIT;
-    struct conn *forwarder = route_remembered(target, ROUTE_CALL);
     struct uplink *u = check_malloc(sizeof *u);
-    *u = (struct uplink){.relay = r,
-                         .target = target,
-                         .server = forwarder != NULL ? forwarder : target,
-                         .member = member,
-                         .probed_ns = now_ns()};
-    u->stream = conn_call(u->server, forwarder != NULL ? target : NULL, &calls, u, &u->channel);
+    *u = (struct uplink){
+        .relay = r, .way.kind = WAY_MEMBER, .member = member, .probed_ns = now_ns()};
+    (void)search_enter(r->client);
+    way_begin(&u->way, &target->remote);
+    u->stream = conn_open_way(&u->way, &calls, u);
+    search_leave(r->client);
     list_append(&r->uplinks, &u->link);
     r->counters.streams_count++;
     timer_init(&u->timer, &r->poller->timers, on_timer, NULL);
     timer_set(&u->timer, u->probed_ns + ms_to_ns(SUSPECT_MS));
     first.root = unconst(r->options->root);
     put(u, &first);
+    return u;
 }

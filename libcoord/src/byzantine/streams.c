@@ -133,7 +133,7 @@ static void dial(struct member_streams *p)
         struct seat *seat = &p->seats[p->seats_count];
         if ((seat->conn = conn_get(s->client, endpoints.list[i])) == NULL)
             continue;
-        seat->stream = conn_call(seat->conn, NULL, &calls, session_ref(s), &seat->channel);
+        seat->stream = conn_call(seat->conn, &calls, session_ref(s), &seat->channel);
         p->seats_count++;
     }
     p->dialled_count = p->seats_count;

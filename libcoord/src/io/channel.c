@@ -232,7 +232,7 @@ static const char *take_input(struct channel *c, uint32_t events)
             c->heard_ns = now_ns();
         if (c->h2.ready && c->ready_ns == 0) {
             c->ready_ns = c->heard_ns;
-            spares_wake(c->server);
+            conn_is_ready(c->server);
         }
         c->pinged_ns = c->sent_ns = 0;
     }
@@ -351,38 +351,18 @@ struct channel *channel_new(struct conn *server)
     return c;
 }
 
-enum channel_state channel_state(struct channel *c)
+void channel_describe(struct channel *c, struct dialled *ret)
 {
     pthread_mutex_lock(&c->mutex);
-    enum channel_state state = c->h2.ready ? CHANNEL_READY : CHANNEL_CONNECTING;
     if (c->closed != NULL || c->h2.draining)
-        state = CHANNEL_OVER;
+        ret->state = DIAL_OVER;
+    else if (c->h2.ready)
+        ret->state = DIAL_READY;
+    else
+        ret->state = c->dial == NULL && !is_connected(c) ? DIAL_QUEUED : DIAL_CONNECTING;
+    ret->ready_ns = c->ready_ns;
+    ret->heard_ns = c->heard_ns;
     pthread_mutex_unlock(&c->mutex);
-    return state;
-}
-
-bool channel_is_queued(struct channel *c)
-{
-    pthread_mutex_lock(&c->mutex);
-    bool is_queued = c->closed == NULL && c->dial == NULL && !is_connected(c);
-    pthread_mutex_unlock(&c->mutex);
-    return is_queued;
-}
-
-int64_t channel_ready_ns(struct channel *c)
-{
-    pthread_mutex_lock(&c->mutex);
-    int64_t ready_ns = c->ready_ns;
-    pthread_mutex_unlock(&c->mutex);
-    return ready_ns;
-}
-
-int64_t channel_heard_ns(struct channel *c)
-{
-    pthread_mutex_lock(&c->mutex);
-    int64_t heard_ns = c->heard_ns;
-    pthread_mutex_unlock(&c->mutex);
-    return heard_ns;
 }
 
 bool channel_has_room(struct channel *c, uint32_t *streams_max)
@@ -485,7 +465,9 @@ static bool is_local(const struct channel *c)
 
 int64_t stream_heard_ns(struct stream *s)
 {
-    return channel_heard_ns(s->channel);
+    struct dialled channel;
+    channel_describe(s->channel, &channel);
+    return channel.heard_ns;
 }
 
 bool stream_is_local(struct stream *s)
@@ -496,13 +478,15 @@ bool stream_is_local(struct stream *s)
     return local;
 }
 
-enum stream_reach stream_reach(struct stream *s)
+enum way_reach stream_reach(struct stream *s)
 {
     struct channel *c = s->channel;
     pthread_mutex_lock(&c->mutex);
-    enum stream_reach reach = is_connected(c) ? REACH_SOCKET : REACH_NOTHING;
-    if (c->h2.ready || (reach == REACH_SOCKET && is_local(c)))
+    enum way_reach reach = is_connected(c) ? REACH_SOCKET : REACH_NOTHING;
+    if (c->h2.ready)
         reach = REACH_SERVER;
+    else if (reach == REACH_SOCKET && is_local(c))
+        reach = REACH_LOCAL;
     pthread_mutex_unlock(&c->mutex);
     return reach;
 }
@@ -521,6 +505,12 @@ bool stream_has_server(struct stream *s)
     bool ready = s->channel->h2.ready;
     pthread_mutex_unlock(&s->channel->mutex);
     return ready;
+}
+
+bool stream_was_declined(struct stream *s)
+{
+    return !stream_has_server(s) || s->call.status == STATUS_UNIMPLEMENTED ||
+           s->call.status == STATUS_FAILED_PRECONDITION;
 }
 
 const char *stream_overdue(struct stream *s)

@@ -9,25 +9,15 @@
 #include <semaphore.h>
 
 #include "libcoord/src/io/h2.h"
+#include "libcoord/src/search/way.h"
 
 struct channel;
 struct conn;
 struct stream;
 
-enum channel_state {
-    CHANNEL_CONNECTING, /* streams wait */
-    CHANNEL_READY,
-    CHANNEL_OVER, /* it has failed, or the server accepts no new stream on it */
-};
-
 struct channel *channel_new(struct conn *server);
-enum channel_state channel_state(struct channel *c);
-/* It has not been dialled yet, because this process is busy with other handshakes. */
-bool channel_is_queued(struct channel *c);
-/* When it became ready; 0: it has not. */
-int64_t channel_ready_ns(struct channel *c);
-/* When the last bytes came, of whatever stream. */
-int64_t channel_heard_ns(struct channel *c);
+/* Updates all but since_ns and is_full. Streams wait until it is ready. */
+void channel_describe(struct channel *c, struct dialled *ret);
 /* Whether another stream can begin without waiting. *streams_max is the server's limit, or 0 for
  * none. It is updated if the server has named it on this channel. */
 bool channel_has_room(struct channel *c, uint32_t *streams_max);
@@ -61,11 +51,11 @@ uint32_t stream_member(const struct stream *s);
 unsigned stream_cause(const struct stream *s);
 /* Likewise: the gRPC status from the server, or 0. */
 int stream_status(const struct stream *s);
-/* How far its channel has come. A UNIX socket counts as a server. */
-enum stream_reach { REACH_NOTHING, REACH_SOCKET, REACH_SERVER };
-enum stream_reach stream_reach(struct stream *s);
+enum way_reach stream_reach(struct stream *s);
 /* The headers of the response have come. */
 bool stream_is_greeted(struct stream *s);
+/* Of a stream that has ended: no server of the cell has acted on it. */
+bool stream_was_declined(struct stream *s);
 /* Whether its channel has ever been ready. */
 bool stream_has_server(struct stream *s);
 /* The reason for an owner that stops waiting now; a constant. */

@@ -37,7 +37,8 @@ void client_unref(struct coord_client *c)
     pthread_mutex_destroy(&c->own_mutex);
     for (int i = 0; i < H2_METADATA_MAX; i++)
         free(c->metadata[i].value);
-    leader_watch_release(&c->leader_watch);
+    search_release(&c->search);
+    pthread_mutex_destroy(&c->search_mutex);
     dispatch_release(&c->dispatch);
     pthread_cond_destroy(&c->changed);
     pthread_mutex_destroy(&c->mutex);
@@ -53,8 +54,8 @@ void client_wake_sessions(struct coord_client *c)
 
 bool client_locate(struct coord_client *c, client_locator *locate, void *context)
 {
-    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX], *ignored;
-    uint64_t term = leader_watch_term(&c->leader_watch, &ignored);
+    const char *endpoints[CLIENT_SESSION_ADDRESSES_MAX];
+    const struct client_search *search = search_lock(c);
     pthread_mutex_lock(&c->mutex);
     bool is_open = c->endpoints != NULL;
     if (is_open) {
@@ -65,12 +66,13 @@ bool client_locate(struct coord_client *c, client_locator *locate, void *context
             .endpoints = endpoints,
             .endpoints_count = c->endpoints->count,
             .learned_count = c->endpoints->count - c->given_count,
-            .leader = c->leader != NULL ? c->leader->text : NULL,
-            .term = term,
+            .leader = search->leader != NULL ? search->leader->address : NULL,
+            .term = search->term,
         };
         locate(context, &config);
     }
     pthread_mutex_unlock(&c->mutex);
+    search_unlock(c);
     return is_open;
 }
 
@@ -123,7 +125,6 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     c->process = atomic_load(&engine_forks_count);
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&c->changed, NULL) == 0);
-    list_init(&c->conns);
     list_init(&c->unaries);
     list_init(&c->sessions);
     list_init(&c->turns_waiting);
@@ -137,7 +138,7 @@ static struct coord_client *client_new(const struct address_list *endpoints, str
     calls_init(&c->own_calls, c, NULL, &c->own_mutex);
     dispatch_init(&c->dispatch);
     c->engine = engine;
-    leader_watch_init(c);
+    client_conns_init(c);
     c->loop = !engine->has_workers;
     return c;
 }
@@ -208,6 +209,8 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     struct coord_client *c = client_new(&list, engine);
     c->tls = tls;
     c->is_short_lived = (o.flags & COORD_CLIENT_SHORT_LIVED) != 0;
+    c->search.has_tls = tls != NULL;
+    c->search.is_short_lived = c->is_short_lived;
     if (cell[0] != '\0')
         client_metadata_set(c, "coord-cell-name", cell);
     if (strcmp(cell, "local") != 0)
@@ -291,16 +294,13 @@ void client_close(struct coord_client *c)
     calls_close(&c->own_calls);
     pthread_mutex_unlock(&c->own_mutex);
     abandon_sessions(c);
-    leader_watch_close(&c->leader_watch);
     dispatch_stop(&c->dispatch);
-    for (struct list *at = c->conns.next; at != &c->conns; at = at->next)
-        conn_close(container_of(at, struct conn, link));
+    client_conns_close(c);
     (void)await_calls(c);
     do
         dispatch_drain(&c->dispatch);
     while (await_calls(c)); /* that callbacks began */
-    for (struct list *at; (at = list_first(&c->conns)) != NULL;)
-        conn_free(container_of(at, struct conn, link));
+    client_conns_free(c);
     tls_folder_free(c->tls);
     pthread_mutex_lock(&c->mutex);
     free(c->endpoints);

@@ -1,7 +1,6 @@
-/* conn.c - one server: its channel, shared by all sessions of the client, and the
- * stream of KeepAlives for all of them, or none: one session alone needs no other stream.
- *
- * A failed channel is replaced at its next use; sessions and searches pause between attempts. */
+/* conn.c - carries out the client's search (search/search.h): it has the channels to each server,
+ * and the stream of KeepAlives that all sessions share there. One session alone needs no such
+ * stream. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,16 +13,154 @@
 /* A server takes at most 8,192 beats in one message, and one is not shorter than 24
  * bytes: an id, a secret of 16, a stamp, and what is around them. */
 enum { BEATS_BYTES_MAX = 8192 * 24 };
-/* A new connection is not given up for silence until so many times its TLS handshake has passed. */
-enum { TRUSTED_HANDSHAKES = 16, TRUSTED_MS_MAX = 60000 };
-/* A refused client costs a server at most one handshake in this time. */
-enum { REFUSAL_KEPT_MS = 1000 };
-/* A proxy's channel that missed the leader is replaced at this age: early if there is no other way
- * to the leader. One on which sessions begin as well is kept: its streams are balanced. */
-enum { MISLED_KEPT_MS = 1000, MISLED_KEPT_MS_MIN = 10, LED_KEPT_MS = 500, ELECTION_MS = 1500 };
 /* Of a Byzantine server's KeepAlive stream: Beats are dropped while more is queued.
  * A stream that has ended is not opened again for a moment. */
 enum { MEMBER_BEATS_BYTES_MAX = 2 * 1024 * 1024, MEMBER_PAUSE_MS = 100 };
+
+/* ---- steps of the search ---- */
+
+static void drop_keepalive(struct conn *c)
+{
+    stream_drop(c->keepalive);
+    c->keepalive = NULL;
+}
+
+static void set_channel(struct conn *c, uint32_t slot, struct channel *channel)
+{
+    if (slot == 0)
+        drop_keepalive(c);
+    channel_release(c->channels[slot]);
+    c->channels[slot] = channel;
+}
+
+static void obey(struct conn *c, const struct search_order *order)
+{
+    switch (order->kind) {
+    case SEARCH_DIAL:
+        set_channel(c, order->slot, channel_new(c));
+        break;
+    case SEARCH_HANG_UP:
+        set_channel(c, order->slot, NULL);
+        break;
+    case SEARCH_PROMOTE:
+        channel_supersede(c->channels[0]);
+        set_channel(c, 0, c->channels[order->slot]);
+        c->channels[order->slot] = NULL;
+        break;
+    case SEARCH_NEXT_ADDRESS:
+        lookup_pass_over(c->lookup);
+        break;
+    case SEARCH_END_BEATS:
+        drop_keepalive(c);
+        break;
+    case SEARCH_BEGIN_ERRAND:
+        errand_begin(c, order);
+        break;
+    case SEARCH_END_ERRAND:
+        stream_drop(c->errands[order->errand]);
+        c->errands[order->errand] = NULL;
+        break;
+    case SEARCH_WAKE:
+        break;
+    }
+}
+
+static void carry_out(struct coord_client *client)
+{
+    struct client_search *s = &client->search;
+    for (const struct search_order *o = s->orders; s->orders_count > 0; o++, s->orders_count--) {
+        if (o->kind != SEARCH_WAKE) {
+            obey(conn_of(o->remote), o);
+            continue;
+        }
+        pthread_mutex_lock(&client->mutex);
+        client_wake_sessions(client);
+        pthread_mutex_unlock(&client->mutex);
+    }
+}
+
+struct client_search *search_lock(struct coord_client *client)
+{
+    pthread_mutex_lock(&client->search_mutex);
+    search_begin_step(&client->search, now_ns());
+    return &client->search;
+}
+
+void search_unlock(struct coord_client *client)
+{
+    pthread_mutex_unlock(&client->search_mutex);
+}
+
+struct client_search *search_enter(struct coord_client *client)
+{
+    struct client_search *s = search_lock(client);
+    for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
+        struct conn *c = conn_of(r);
+        for (uint32_t slot = 0; slot <= (r->spares.are_wanted ? SEARCH_SPARES_MAX : 0); slot++)
+            if (c->channels[slot] != NULL)
+                channel_describe(c->channels[slot], &r->connections[slot]);
+        if (r->is_proxy && c->channels[0] != NULL)
+            r->connections[0].is_full = !channel_has_room(c->channels[0], &c->streams_max);
+    }
+    return s;
+}
+
+void search_leave(struct coord_client *client)
+{
+    struct client_search *s = &client->search;
+    bool wants_spares = false;
+    for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
+        wants_spares |= r->spares.are_wanted;
+    atomic_store_explicit(&client->awaits_channels, wants_spares, memory_order_relaxed);
+    carry_out(client);
+    if (!s->is_closed)
+        timer_set(&client->search_timer, search_wake_at(s));
+    search_unlock(client);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct coord_client *client = container_of(timer, struct coord_client, search_timer);
+    search_tick(search_enter(client));
+    search_leave(client);
+    client_unref(client);
+}
+
+void conn_is_ready(struct conn *c)
+{
+    if (atomic_load_explicit(&c->client->awaits_channels, memory_order_relaxed))
+        timer_set(&c->client->search_timer, 0);
+}
+
+/* ---- servers ---- */
+
+static bool is_given(struct coord_client *client, const char *text)
+{
+    bool given = false;
+    pthread_mutex_lock(&client->mutex);
+    for (uint32_t i = 0; client->endpoints != NULL && i < client->given_count; i++)
+        given |= strcmp(client->endpoints->list[i], text) == 0;
+    pthread_mutex_unlock(&client->mutex);
+    return given;
+}
+
+static struct conn *conn_new(struct coord_client *client, const char *text,
+                             const struct endpoint *address)
+{
+    struct conn *c = check_calloc(1, sizeof *c);
+    c->client = client;
+    c->address = *address;
+    c->lookup = address->is_name ? lookup_new(text) : NULL;
+    if (c->lookup != NULL && address->local.length == 0)
+        lookup_refresh(c->lookup); /* DNS may be down by the time this server is needed */
+    (void)snprintf(c->text, sizeof c->text, "%s", text);
+    c->remote.address = c->text;
+    c->remote.keeps_identity = client->tls == NULL || conn_has_tls(c);
+    c->remote.is_given = is_given(client, text);
+    search_add(&client->search, &c->remote);
+    client->conns_count++;
+    return c;
+}
 
 struct conn *conn_get(struct coord_client *client, const char *text)
 {
@@ -32,25 +169,14 @@ struct conn *conn_get(struct coord_client *client, const char *text)
         return NULL;
     if (client->tls != NULL) /* anybody can bind that name while no server does */
         address.local.length = 0;
-    pthread_mutex_lock(&client->mutex);
-    struct conn *c = NULL;
-    for (struct list *at = client->conns.next; at != &client->conns && c == NULL; at = at->next)
-        if (strcmp(container_of(at, struct conn, link)->text, text) == 0)
-            c = container_of(at, struct conn, link);
-    if (c == NULL && !client->closing && client->conns_count < CLIENT_CONNS_MAX) {
-        c = check_calloc(1, sizeof *c);
-        c->client = client;
-        c->address = address;
-        c->lookup = address.is_name ? lookup_new(text) : NULL;
-        if (c->lookup != NULL && address.local.length == 0)
-            lookup_refresh(c->lookup); /* DNS may be down by the time this server is needed */
-        (void)snprintf(c->text, sizeof c->text, "%s", text);
-        CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
-        spares_init(c);
-        list_append(&client->conns, &c->link);
-        client->conns_count++;
-    }
-    pthread_mutex_unlock(&client->mutex);
+    struct client_search *s = search_lock(client);
+    struct remote *r = search_next(s, NULL);
+    while (r != NULL && strcmp(r->address, text) != 0)
+        r = search_next(s, r);
+    struct conn *c = conn_of(r);
+    if (c == NULL && !client->closing && client->conns_count < CLIENT_CONNS_MAX)
+        c = conn_new(client, text, &address);
+    search_unlock(client);
     return c;
 }
 
@@ -61,302 +187,73 @@ bool conn_has_tls(const struct conn *c)
     return c->client->tls != NULL && (at->sun_family != AF_UNIX || at->sun_path[0] != '\0');
 }
 
-static void drop_keepalive(struct conn *c)
+void conn_heard(struct conn *c, uint32_t channel)
 {
-    stream_drop(c->keepalive);
-    c->keepalive = NULL;
+    (void)search_lock(c->client);
+    remote_heard(&c->remote, channel);
+    search_unlock(c->client);
 }
 
-/* The caller holds the mutex, here and below. */
-static void drop_channel(struct conn *c)
+void conn_doubt(struct conn *c, uint32_t channel, int64_t since_ns)
 {
-    drop_keepalive(c);
-    channel_release(c->channel);
-    c->channel = NULL;
-    spares_wake(c);
+    (void)search_enter(c->client);
+    remote_doubt(&c->remote, channel, since_ns);
+    search_leave(c->client);
 }
 
-void conn_set_channel(struct conn *c, struct channel *channel)
+void conn_refused(struct conn *c, uint32_t channel, const char *why)
 {
-    drop_channel(c);
-    c->channels_count++;
-    c->channel_since_ns = now_ns();
-    c->asked_ns = c->led_ns = c->spares.silent_ns = 0;
-    c->doubted = c->misled = false;
-    c->channel = channel;
+    (void)search_lock(c->client);
+    if (c->remote.number == channel)
+        lookup_pass_over(c->lookup);
+    remote_refused(&c->remote, channel, lookup_has_alternative(c->lookup));
+    search_unlock(c->client);
+    unreached_note_refusal(c, why);
 }
 
-/* Proxies allow about 100 streams on a connection, and that of a session never ends. */
-static bool is_full(struct conn *c)
-{
-    return c->is_proxy && !channel_has_room(c->channel, &c->streams_max);
-}
+/* ---- streams ---- */
 
-/* Where the server shall forward a stream, if not to the member with that id. */
-enum { TO_NOBODY = -1, TO_LEADER = 0 };
-
-/* A member whose id is not known yet was named in a redirect. */
-static int destination(const struct conn *to)
-{
-    return to != NULL ? (int)to->member : TO_NOBODY;
-}
-
-static struct buffer metadata_of(struct conn *c, int to, const struct stream_calls *calls)
+/* `forward` is the value of coord-forward, or NULL. */
+static struct stream *open_stream(struct conn *c, const char *forward,
+                                  const struct stream_calls *calls, void *owner)
 {
     static const char any_cell[] = "coord-cell-name\0*", key[] = "coord-forward";
-    char value[16] = "leader";
     struct buffer metadata = BUFFER_INIT;
     if (calls->for_any_cell)
         buffer_put(&metadata, any_cell, sizeof any_cell);
     else
         metadata = client_metadata(c->client);
-    if (to == TO_NOBODY)
-        return metadata;
-    if (to != TO_LEADER)
-        (void)snprintf(value, sizeof value, "%d", to);
-    buffer_put(&metadata, key, sizeof key);
-    buffer_put(&metadata, value, strlen(value) + 1);
-    return metadata;
-}
-
-static struct stream *open_stream(struct conn *c, int to, const struct stream_calls *calls,
-                                  void *owner)
-{
-    if (c->channel == NULL || c->doubted || is_full(c) ||
-        channel_state(c->channel) == CHANNEL_OVER) {
-        if (atomic_load(&c->heard_ns) < c->channel_since_ns)
-            lookup_pass_over(c->lookup); /* a stopped server still accepts connections */
-        conn_set_channel(c, channel_new(c));
+    if (forward != NULL) {
+        buffer_put(&metadata, key, sizeof key);
+        buffer_put(&metadata, forward, strlen(forward) + 1);
     }
-    spares_back_up(c);
-    return stream_open(c->channel, calls, owner, metadata_of(c, to, calls));
+    carry_out(c->client);
+    return stream_open(c->channels[0], calls, owner, metadata);
 }
 
-struct stream *conn_session_stream(struct conn *c, const struct conn *to, struct coord_session *s,
-                                   bool *ret_alone, uint32_t *ret_channel)
+struct stream *conn_open_way(const struct way *w, const struct stream_calls *calls, void *owner)
 {
-    pthread_mutex_lock(&c->mutex);
-    session_ref(s);
-    if (to != NULL && !c->forwards) {
-        drop_keepalive(c);
-        c->forwards = true;
-    }
-    struct stream *stream = open_stream(c, destination(to), &session_stream_calls, s);
-    c->users_count++;
-    *ret_alone = c->users_count == 1 && c->keepalive == NULL;
-    *ret_channel = c->channels_count;
-    pthread_mutex_unlock(&c->mutex);
-    return stream;
+    char member[16] = "leader";
+    if (w->is_forwarded && w->member != 0)
+        (void)snprintf(member, sizeof member, "%" PRIu32, w->member);
+    return open_stream(conn_of(w->server), w->is_forwarded ? member : NULL, calls, owner);
 }
 
-struct stream *conn_call(struct conn *c, const struct conn *to, const struct stream_calls *calls,
-                         void *owner, uint32_t *ret_channel)
+struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
+                         uint32_t *ret_channel)
 {
-    pthread_mutex_lock(&c->mutex);
-    struct stream *call = open_stream(c, destination(to), calls, owner);
-    if (c->asked_ns <= atomic_load(&c->heard_ns))
-        c->asked_ns = now_ns();
-    c->users_count++;
-    *ret_channel = c->channels_count;
-    pthread_mutex_unlock(&c->mutex);
+    (void)search_enter(c->client);
+    *ret_channel = remote_ask(&c->remote);
+    struct stream *call = open_stream(c, NULL, calls, owner);
+    search_leave(c->client);
     return call;
-}
-
-struct stream *conn_quiet_stream(struct conn *c, const struct stream_calls *calls, void *owner)
-{
-    pthread_mutex_lock(&c->mutex);
-    struct stream *stream = open_stream(c, TO_NOBODY, calls, owner);
-    c->users_count++;
-    pthread_mutex_unlock(&c->mutex);
-    return stream;
 }
 
 void conn_leave(struct conn *c)
 {
-    pthread_mutex_lock(&c->mutex);
-    CHECK(c->users_count > 0);
-    c->users_count--;
-    if (atomic_load(&c->client->closing)) /* the call may have begun after conn_close */
-        drop_channel(c);
-    pthread_mutex_unlock(&c->mutex);
-}
-
-/* A channel that is still connecting has its own timeouts. */
-static bool stands(const struct conn *c)
-{
-    return c->channel != NULL && channel_state(c->channel) == CHANNEL_READY;
-}
-
-/* A slow TLS handshake shows a lack of CPU time, and the next one would add to it. */
-static bool is_old(const struct conn *c)
-{
-    int64_t took_ns =
-        c->client->tls != NULL ? channel_ready_ns(c->channel) - c->channel_since_ns : 0;
-    int64_t trusted_ns = ns_min(TRUSTED_HANDSHAKES * took_ns, ms_to_ns(TRUSTED_MS_MAX));
-    return now_ns() - c->channel_since_ns >= ns_max(ms_to_ns(CONN_TRUSTED_MS), trusted_ns);
-}
-
-/* A forwarder on the way may have lost its other side and still take all that is sent. A
- * PING finds out, but a lease may be over by then. Mostly it is the server that is
- * slow, and many connections would not help it: so not while it answers anybody, and not if
- * this one is new, unless a proxy may choose a better server for the next. The caller holds the
- * mutex. */
-static void doubt(struct conn *c, uint32_t channel, int64_t since_ns)
-{
-    if (c->channels_count != channel)
-        return;
-    bool is_silent = atomic_load(&c->heard_ns) < since_ns;
-    if (is_silent && c->is_proxy) {
-        c->spares.silent_ns = ns_max(c->spares.silent_ns, since_ns);
-        /* A forwarder gets a moment to show that only the leader is slow. */
-        spares_search(c, now_ns() + ns_min((now_ns() - since_ns) / 4, ms_to_ns(CONN_DIRECT_MS)));
-    } else if (is_silent && stands(c) && is_old(c)) {
-        c->doubted = true;
-    }
-    if (c->is_proxy && c->keepalive_heard_ns < since_ns)
-        drop_keepalive(c); /* it may end at another server than the streams that are heard */
-}
-
-void conn_doubt(struct conn *c, uint32_t channel, int64_t since_ns)
-{
-    pthread_mutex_lock(&c->mutex);
-    doubt(c, channel, since_ns);
-    pthread_mutex_unlock(&c->mutex);
-}
-
-/* Its own deadline may have been short: what counts is how long any call has waited. */
-void conn_unanswered(struct conn *c, uint32_t channel)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (!stands(c))
-        c->asked_ns = 0; /* nobody was asked yet */
-    else if (now_ns() - c->asked_ns >= ms_to_ns(CONN_SILENCE_MS))
-        doubt(c, channel, c->asked_ns);
-    pthread_mutex_unlock(&c->mutex);
-}
-
-/* Without the mutex: each message comes by here. An old channel says nothing of the new one. */
-void conn_heard(struct conn *c, uint32_t channel)
-{
-    if (atomic_load(&c->channels_count) == channel)
-        atomic_store(&c->heard_ns, now_ns());
-}
-
-void conn_refused(struct conn *c, uint32_t channel, const char *why)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (c->channels_count == channel) {
-        lookup_pass_over(c->lookup);
-        if (lookup_has_alternative(c->lookup) ||
-            now_ns() - c->channel_since_ns >= ms_to_ns(REFUSAL_KEPT_MS))
-            c->doubted = true;
-    }
-    pthread_mutex_unlock(&c->mutex);
-    unreached_note_refusal(c, why);
-}
-
-void conn_redial(struct conn *c, uint32_t channel)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (c->channels_count == channel)
-        c->doubted = true;
-    pthread_mutex_unlock(&c->mutex);
-}
-
-/* During an election every server leads nowhere, and new handshakes would only delay the Attach.
- * So a channel that has forwarded is replaced only if it fails again after that time. */
-static bool may_await_election(struct conn *c)
-{
-    if (c->dead_end_ns <= c->led_ns)
-        c->dead_end_ns = now_ns();
-    return c->forwards && c->led_ns != 0 && c->spares.silent_ns == 0 &&
-           now_ns() - c->dead_end_ns < ms_to_ns(ELECTION_MS);
-}
-
-static int64_t kept_until_ns(const struct conn *c)
-{
-    int64_t kept_ms = proxy_is_only_way(c) ? MISLED_KEPT_MS_MIN : MISLED_KEPT_MS;
-    int64_t slow_ns = ns_min(4 * c->spares.took_ns, ms_to_ns(ELECTION_MS));
-    return ns_max(c->channel_since_ns + ms_to_ns(kept_ms) + slow_ns,
-                  c->led_ns + ms_to_ns(LED_KEPT_MS));
-}
-
-void conn_misled(struct conn *c, uint32_t channel)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (c->channels_count == channel && c->is_proxy && !may_await_election(c)) {
-        c->misled = true;
-        spares_search(c, kept_until_ns(c));
-    }
-    pthread_mutex_unlock(&c->mutex);
-}
-
-void conn_begun(struct conn *c, uint32_t channel)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (c->channels_count == channel) {
-        c->misled = false;
-        c->led_ns = now_ns();
-        c->spares.silent_ns = 0;
-    }
-    pthread_mutex_unlock(&c->mutex);
-}
-
-void conn_failed(struct conn *c)
-{
-    atomic_store(&c->failed_ns, now_ns());
-}
-
-bool conn_failed_lately(const struct conn *c)
-{
-    int64_t failed_ns = atomic_load(&c->failed_ns);
-    return failed_ns > atomic_load(&c->heard_ns) &&
-           now_ns() - failed_ns < ms_to_ns(CONN_AVOIDED_MS);
-}
-
-/* ---- who leads ---- */
-
-static struct conn *conn_after(struct coord_client *client, const struct list *at)
-{
-    pthread_mutex_lock(&client->mutex);
-    struct list *next = at->next;
-    pthread_mutex_unlock(&client->mutex);
-    return next != &client->conns ? container_of(next, struct conn, link) : NULL;
-}
-
-void conn_close_if_unused(struct conn *c)
-{
-    pthread_mutex_lock(&c->mutex);
-    if (c->users_count == 0)
-        drop_channel(c);
-    pthread_mutex_unlock(&c->mutex);
-}
-
-void conn_leads(struct conn *c)
-{
-    pthread_mutex_lock(&c->client->mutex);
-    c->client->leader = c;
-    pthread_mutex_unlock(&c->client->mutex);
-    struct conn *other = conn_after(c->client, &c->client->conns);
-    for (; other != NULL; other = conn_after(c->client, &other->link))
-        if (other != c)
-            conn_close_if_unused(other);
-}
-
-bool conn_is_leader(const struct conn *c)
-{
-    pthread_mutex_lock(&c->client->mutex);
-    bool leads = c->client->leader == c;
-    pthread_mutex_unlock(&c->client->mutex);
-    return leads;
-}
-
-void conn_leads_not(struct conn *c)
-{
-    pthread_mutex_lock(&c->client->mutex);
-    if (c->client->leader == c)
-        c->client->leader = NULL;
-    pthread_mutex_unlock(&c->client->mutex);
+    (void)search_lock(c->client);
+    remote_leave(&c->remote);
+    search_leave(c->client);
 }
 
 /* ---- KeepAlives ---- */
@@ -364,12 +261,10 @@ void conn_leads_not(struct conn *c)
 static void keepalive_message(void *owner, struct stream *stream, struct slice bytes)
 {
     struct conn *c = owner;
-    pthread_mutex_lock(&c->mutex);
-    if (c->keepalive == stream) { /* else it is of an old channel */
-        conn_heard(c, c->channels_count);
-        c->keepalive_heard_ns = now_ns();
-    }
-    pthread_mutex_unlock(&c->mutex);
+    (void)search_lock(c->client);
+    if (c->keepalive == stream) /* else it is of an old channel */
+        remote_beats_heard(&c->remote);
+    search_unlock(c->client);
     if (bytes.length > client_kind(c->client)->beats_bytes_max)
         return;
     /* An answer is good whichever stream it comes on: it bears its stamp. */
@@ -386,12 +281,12 @@ static void keepalive_end(void *owner, struct stream *stream, enum h2_outcome ou
 {
     (void)outcome, (void)why; /* sessions notice by themselves that their beats are not answered */
     struct conn *c = owner;
-    pthread_mutex_lock(&c->mutex);
+    (void)search_lock(c->client);
     if (c->keepalive == stream) {
         drop_keepalive(c);
         c->keepalive_ended_ns = now_ns();
     }
-    pthread_mutex_unlock(&c->mutex);
+    search_unlock(c->client);
 }
 
 void conn_beat(struct conn *c, struct slice beat)
@@ -402,39 +297,54 @@ void conn_beat(struct conn *c, struct slice beat)
         .method = "/coord.v1.Coord/KeepAlive",
         .joined_bytes_max = BEATS_BYTES_MAX,
     };
-    pthread_mutex_lock(&c->mutex);
+    (void)search_enter(c->client);
     if (c->keepalive == NULL) {
-        c->keepalive = open_stream(c, c->forwards ? TO_LEADER : TO_NOBODY, &calls, c);
-        c->keepalive_heard_ns = now_ns();
+        remote_begin_beats(&c->remote);
+        c->keepalive = open_stream(c, c->remote.forwards ? "leader" : NULL, &calls, c);
     }
     stream_send(c->keepalive, beat);
-    pthread_mutex_unlock(&c->mutex);
+    search_leave(c->client);
 }
 
 void conn_beat_member(struct conn *c, struct slice beat)
 {
-    pthread_mutex_lock(&c->mutex);
+    (void)search_lock(c->client);
     bool takes = c->keepalive != NULL
                      ? stream_unsent_bytes(c->keepalive) <= MEMBER_BEATS_BYTES_MAX
                      : now_ns() - c->keepalive_ended_ns >= ms_to_ns(MEMBER_PAUSE_MS);
-    pthread_mutex_unlock(&c->mutex);
+    search_unlock(c->client);
     if (takes)
         conn_beat(c, beat);
 }
 
-/* ---- the end ---- */
+/* ---- life ---- */
 
-void conn_close(struct conn *c)
+void client_conns_init(struct coord_client *client)
 {
-    pthread_mutex_lock(&c->mutex);
-    drop_channel(c);
-    pthread_mutex_unlock(&c->mutex);
+    CHECK(pthread_mutex_init(&client->search_mutex, NULL) == 0);
+    timer_init(&client->search_timer, &client->engine->poller.timers, on_timer,
+               &client->references);
+    search_init(&client->search, (uint64_t)now_ns() ^ (uintptr_t)client);
+    client->search.given_count = client->given_count;
 }
 
-void conn_free(struct conn *c)
+void client_conns_close(struct coord_client *client)
 {
-    list_remove(&c->link);
-    lookup_free(c->lookup);
-    pthread_mutex_destroy(&c->mutex);
-    free(c);
+    search_close(search_enter(client));
+    search_leave(client);
+}
+
+/* The timer's last firing may still come, and finds no server. */
+void client_conns_free(struct coord_client *client)
+{
+    struct client_search *s = search_lock(client);
+    timer_cancel(&client->search_timer);
+    for (struct remote *r; (r = search_next(s, NULL)) != NULL;) {
+        list_remove(&r->link);
+        lookup_free(conn_of(r)->lookup);
+        free(conn_of(r));
+    }
+    s->leader = s->named_leader = s->forwarder = s->term_leader = NULL;
+    s->term = 0;
+    search_unlock(client);
 }

@@ -10,7 +10,6 @@
 #include "libcoord/src/byzantine/status_poll.h"
 #include "libcoord/src/io/dial.h"
 #include "libcoord/src/io/lookup.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
@@ -35,6 +34,7 @@ struct discovery {
     int64_t start_ns, asked_ns, redialled_ns;
     uint64_t refusals_count; /* in all rounds, for whatever reason */
     bool knows_cell, measures;
+    bool redials; /* a server that turns this round's call away gets a new connection */
 };
 
 static const char *is_no_member(const Coord__V1__Answer *a)
@@ -70,8 +70,6 @@ static void learn_members(struct coord_client *c, const struct unary_found *foun
     const char *address = found->address;
     client_learn_status(c, from);
     struct conn *asked = conn_get(c, address);
-    if (asked != NULL)
-        asked->is_mapped = asked->member != 0 && asked->member != from->id;
     const char *leader = status_leader_address(from);
     /* By the address that worked, if there is one. */
     if (from->id == from->leader)
@@ -79,10 +77,15 @@ static void learn_members(struct coord_client *c, const struct unary_found *foun
     else if (leader != NULL)
         unreached_note_leader(c, leader);
     struct conn *conn = leader != NULL ? conn_get(c, leader) : NULL;
-    if (conn != NULL && begins_forwarded(found, asked, conn))
-        route_begin_through(conn, asked);
+    bool is_forwarded = conn != NULL && begins_forwarded(found, asked, conn);
+    struct client_search *search = search_enter(c);
+    if (asked != NULL)
+        asked->remote.is_mapped = asked->remote.member != 0 && asked->remote.member != from->id;
+    if (is_forwarded)
+        search_set_leader_behind(search, &conn->remote, &asked->remote);
     else if (conn != NULL)
-        conn_leads(conn);
+        search_set_leader(search, &conn->remote);
+    search_leave(c);
 }
 
 static void finish(struct discovery *d)
@@ -92,6 +95,11 @@ static void finish(struct discovery *d)
         learn_cell(d, d->found.answer->member);
         learn_members(c, &d->found);
     }
+    struct client_search *search = search_lock(c);
+    search->has_cell = d->knows_cell;
+    search->is_byzantine = client_is_byzantine(c);
+    search->round_trip_ms = c->round_trip_ms;
+    search_unlock(c);
     pthread_mutex_lock(&c->mutex);
     atomic_store(&c->discovery, d->knows_cell ? DISCOVERY_FOUND : DISCOVERY_FAILED);
     client_wake_sessions(c);
@@ -124,10 +132,10 @@ static bool is_refused(const struct discovery *d, uint32_t refusals_count)
 {
     struct coord_client *c = d->client;
     bool refused = d->search.deadline_ns != NEVER_NS && refusals_count > c->given_count / 2;
-    pthread_mutex_lock(&c->mutex);
-    for (struct list *at = c->conns.next; refused && at != &c->conns; at = at->next)
-        refused = !lookup_has_alternative(container_of(at, struct conn, link)->lookup);
-    pthread_mutex_unlock(&c->mutex);
+    const struct client_search *search = search_lock(c);
+    for (struct remote *r = NULL; refused && (r = search_next(search, r)) != NULL;)
+        refused = !lookup_has_alternative(conn_of(r)->lookup);
+    search_unlock(c);
     return refused;
 }
 
@@ -212,6 +220,8 @@ static void on_status_poll(void *context, const Coord__V1__MemberStatus *cell, c
 static void on_round(void *context)
 {
     struct discovery *d = context;
+    search_review_refusals(search_lock(d->client), d->redials);
+    search_unlock(d->client);
     if (d->found.answer == NULL) {
         retry_or_fail(d);
     } else if (client_is_byzantine(d->client)) {
@@ -230,9 +240,9 @@ static void on_round(void *context)
 static void begin_round(void *context)
 {
     struct discovery *d = context;
-    d->search.redials =
+    d->redials =
         d->refusals_count < REFUSALS_DOUBTED || now_ns() - d->redialled_ns >= ms_to_ns(REDIAL_MS);
-    if (d->search.redials)
+    if (d->redials)
         d->redialled_ns = now_ns();
     ask(d, &d->found, on_round);
 }
@@ -245,7 +255,7 @@ void discover_begin(struct coord_client *c, int64_t deadline_ns)
     d->search = (struct unary_search){.deadline_ns = deadline_ns,
                                       .patience_ms = ASK_WAIT_MS,
                                       .refuses = is_no_member,
-                                      .finds_cell = true};
+                                      .way = WAY_ADDRESS};
     begin_round(d);
 }
 

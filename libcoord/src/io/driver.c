@@ -11,7 +11,6 @@
 #include "libcoord/base/prefetch.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/inner.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
 
@@ -59,19 +58,27 @@ void session_watch_link(struct coord_session *s, struct coord_watch *w)
 
 /* ---- one stream to the leader ---- */
 
+static const struct stream_calls session_stream_calls;
+
+/* Nothing but a redirect has come on the stream, and the session still has its turn. */
+static bool begins(const struct coord_session *s)
+{
+    return s->stream != NULL && s->way.begins;
+}
+
 static void drop(struct coord_session *s)
 {
-    if (s->stream != NULL) {
-        /* s->state is told only behind this. */
-        if (client_session_state(s->pure) != CLIENT_SESSION_ENDED && !s->closed)
-            conn_leads_not(s->target);
-        conn_leave(s->conn);
-    }
+    s->target = NULL;
+    if (s->stream == NULL)
+        return;
     stream_drop(s->stream);
     s->stream = NULL;
-    s->conn = s->target = NULL;
-    s->forwarded_ns = 0;
-    s->begins = false;
+    struct client_search *search = search_lock(s->client);
+    /* s->state is told only behind this. */
+    if (client_session_state(s->pure) != CLIENT_SESSION_ENDED && !s->closed)
+        search_forget_leader(search, s->way.target);
+    way_end(&s->way);
+    search_leave(s->client);
 }
 
 static void leave(struct coord_session *s)
@@ -85,16 +92,12 @@ static void make_stream(struct coord_session *s)
 {
     if (!turn_take(s))
         return;
-    struct conn *forwarder =
-        s->detour != NULL ? s->detour : route_remembered(s->target, ROUTE_SESSION);
-    if (forwarder != NULL) {
-        s->conn = forwarder;
-        s->forwarded_ns = now_ns();
-    }
-    s->stream = conn_session_stream(s->conn, forwarder != NULL ? s->target : NULL, s, &s->alone,
-                                    &s->channel);
-    s->connect_until_ns = forwarder != NULL ? NEVER_NS : route_wait_until(s->conn);
-    s->begins = true;
+    (void)search_enter(s->client);
+    s->way.kind = WAY_SESSION;
+    way_begin(&s->way, &s->target->remote);
+    s->stream = conn_open_way(&s->way, &session_stream_calls, session_ref(s));
+    s->alone = s->way.is_alone && conn_of(s->way.server)->keepalive == NULL;
+    search_leave(s->client);
     s->link_made = true;
 }
 
@@ -104,8 +107,8 @@ static void connect_to(struct coord_session *s, const struct client_effect *e)
     drop(s);
     s->link = e->link;
     s->link_made = s->link_failed = false;
-    s->conn = s->target = conn_get(s->client, e->address);
-    if (s->conn != NULL) {
+    s->target = conn_get(s->client, e->address);
+    if (s->target != NULL) {
         make_stream(s);
         return;
     }
@@ -126,8 +129,9 @@ static void locate(struct coord_session *s)
 static void obey(struct coord_session *s, const struct client_effect *e)
 {
     if (e->silent_since_ns != 0 && s->stream != NULL) {
-        conn_doubt(s->conn, s->channel, e->silent_since_ns);
-        conn_failed(s->conn);
+        (void)search_enter(s->client);
+        way_silent(&s->way, e->silent_since_ns);
+        search_leave(s->client);
     }
     if (e->kind == CLIENT_EFFECT_CONNECT)
         connect_to(s, e);
@@ -135,8 +139,8 @@ static void obey(struct coord_session *s, const struct client_effect *e)
         leave(s);
     else if (e->kind == CLIENT_EFFECT_SEND && s->stream != NULL && e->link == s->link)
         stream_send(s->stream, buffer_slice(&e->bytes));
-    else if (e->kind == CLIENT_EFFECT_KEEPALIVE && s->conn != NULL)
-        conn_beat(s->conn, buffer_slice(&e->bytes));
+    else if (e->kind == CLIENT_EFFECT_KEEPALIVE && s->stream != NULL)
+        conn_beat(conn_of(s->way.server), buffer_slice(&e->bytes));
 }
 
 static bool next(struct coord_session *s, struct client_event *ret)
@@ -147,7 +151,7 @@ static bool next(struct coord_session *s, struct client_event *ret)
         .kind = s->link_made ? CLIENT_EVENT_LINK_UP : CLIENT_EVENT_LINK_DOWN,
         .link = s->link,
         .alone = s->alone,
-        .proxied = s->link_made && s->conn->is_proxy,
+        .proxied = s->link_made && s->way.is_proxied,
     };
     s->link_made = s->link_failed = false;
     return true;
@@ -155,102 +159,64 @@ static bool next(struct coord_session *s, struct client_event *ret)
 
 static void lose_stream(struct coord_session *s, const char *why)
 {
-    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->conn->text, why);
+    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->way.server->address, why);
     leave(s);
     session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
 }
 
-/* Makes a new stream to the same server. `forwarder` may be NULL. */
-static void reroute(struct coord_session *s, struct conn *forwarder)
+static void follow_verdict(struct coord_session *s, enum way_verdict verdict, const char *why)
 {
-    s->detour = forwarder;
-    session_step(
-        s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link, .again = true});
-    s->detour = NULL;
-}
-
-static bool is_superseded(const struct coord_session *s)
-{
-    return s->begins && s->conn->superseded == s->channel;
-}
-
-static void stop_waiting(struct coord_session *s)
-{
-    struct conn *forwarder = route_after_wait(s->conn, s->stream, ROUTE_SESSION);
-    s->connect_until_ns = NEVER_NS;
-    if (forwarder != NULL)
-        reroute(s, forwarder);
-    else if (proxy_is_used(s->client) && !stream_has_server(s->stream))
-        lose_stream(s, stream_overdue(s->stream));
+    struct client_event again = {.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link, .again = true};
+    if (verdict == WAY_AGAIN)
+        session_step(s, &again);
+    else if (verdict == WAY_FAILS)
+        lose_stream(s, why);
 }
 
 static void tick(struct coord_session *s)
 {
-    bool is_forwarded = !s->begins && s->conn != s->target;
-    if (s->stream == NULL && s->conn != NULL && !s->closed)
-        make_stream(s); /* it may be our turn */
-    else if (is_superseded(s))
-        reroute(s, s->forwarded_ns != 0 ? s->conn : NULL);
-    else if (s->begins && s->connect_until_ns <= now_ns())
-        stop_waiting(s);
-    else if (is_forwarded && s->target->heard_ns > ns_max(s->forwarded_ns, s->target->forwarded_ns))
-        reroute(s, NULL);
-    else if (is_forwarded)
-        route_probe(s->target);
+    if (s->stream == NULL) {
+        if (s->target != NULL && !s->closed)
+            make_stream(s); /* it may be our turn */
+        return;
+    }
+    (void)search_enter(s->client);
+    enum way_verdict verdict = way_tick(&s->way, stream_reach(s->stream));
+    search_leave(s->client);
+    follow_verdict(s, verdict, stream_overdue(s->stream));
 }
 
 static int64_t wake_at(const struct coord_session *s)
 {
-    if (s->begins)
-        return s->connect_until_ns;
-    return s->conn != s->target ? route_probe_at(s->target) : NEVER_NS;
+    return s->stream != NULL ? s->way.wake_ns : NEVER_NS;
 }
 
 static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
 {
-    bool stands = s->stream != NULL && !s->begins;
+    bool stands = s->stream != NULL && !begins(s);
     if (stands)
         (void)snprintf(ret, DETAIL_BYTES, "the leader at %.200s did not answer in time",
-                       s->target->text);
+                       s->way.target->address);
     else
         unreached_explain(s->client, s->why, ret);
     return stands;
 }
 
-static void set_looks_out(struct coord_session *s, bool looks_out)
-{
-    if (looks_out && !s->looks_out)
-        leader_watch_join(&s->client->leader_watch, s->target);
-    else if (!looks_out && s->looks_out)
-        leader_watch_leave(&s->client->leader_watch);
-    s->looks_out = looks_out;
-}
-
-static void note_dead_end(struct coord_session *s)
-{
-    route_dead_end(&(struct unary_way){.target = s->target,
-                                       .server = s->conn,
-                                       .channel = s->channel,
-                                       .is_forwarded = s->forwarded_ns != 0});
-}
-
-static void note_attached(struct coord_session *s)
-{
-    uint64_t term = client_session_term(s->pure);
-    if (s->conn->member != 0 && s->conn->member == (uint16_t)term) /* the forwarder itself leads */
-        s->target = s->conn;
-    route_worked(s->target, s->conn);
-    leader_watch_attached(&s->client->leader_watch, term, s->target);
-}
-
 static void follow(struct coord_session *s)
 {
-    if (s->out.named_leader != NULL && s->out.named_leader[0] == '\0' && s->stream != NULL &&
-        s->begins)
-        note_dead_end(s);
-    if (s->out.attached && s->conn != NULL)
-        note_attached(s);
-    set_looks_out(s, s->out.looks_out);
+    bool is_dead_end = s->out.named_leader != NULL && s->out.named_leader[0] == '\0' && begins(s);
+    bool attaches = s->out.attached && s->stream != NULL;
+    if (!is_dead_end && !attaches && s->out.looks_out == s->way.looks_out)
+        return;
+    struct client_search *search = search_enter(s->client);
+    if (is_dead_end)
+        way_dead_end(&s->way);
+    if (attaches)
+        way_attached(&s->way, client_session_term(s->pure));
+    way_look_out(search, &s->way, s->out.looks_out);
+    search_leave(s->client);
+    if (attaches)
+        turn_over(s);
 }
 
 const struct session_transport leader_transport = {
@@ -416,8 +382,8 @@ static void step(struct coord_session *s, struct client_event *event)
     client_session_step(s->pure, event, &s->out);
     if (s->out.epoch != 0)
         client_raise_epoch(s->client, s->out.epoch);
-    if (s->out.outdated && s->conn != NULL)
-        unreached_note_outdated(s->conn, s->why);
+    if (s->out.outdated && s->stream != NULL)
+        unreached_note_outdated(conn_of(s->way.server), s->why);
     publish_id(s);
     if (s->out.throttled != NULL) {
         free(s->throttled);
@@ -428,7 +394,7 @@ static void step(struct coord_session *s, struct client_event *event)
         client_learn_list(s->client, s->out.members);
         witness_update_endpoints(s->witness, s->client);
     }
-    if (s->out.named_leader != NULL && (s->forwarded_ns == 0 || s->out.named_leader[0] != '\0'))
+    if (s->out.named_leader != NULL && (!s->way.is_forwarded || s->out.named_leader[0] != '\0'))
         unreached_note_leader(s->client, s->out.named_leader);
     set_renews(s, s->out.renews);
     s->transport->follow(s);
@@ -489,8 +455,11 @@ static void on_timer(struct timer *timer)
     if (has_link(s))
         s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
-    event.greeted = s->begins && s->forwarded_ns != 0 && stream_is_greeted(s->stream);
-    event.term = leader_watch_term(&s->client->leader_watch, &event.address);
+    event.greeted = begins(s) && s->way.is_forwarded && stream_is_greeted(s->stream);
+    const struct client_search *search = search_lock(s->client);
+    event.term = search->term;
+    event.address = search->term != 0 ? search->term_leader->address : NULL;
+    search_unlock(s->client);
     session_step(s, &event);
     s->timer_fired = true;
     pthread_mutex_unlock(&s->mutex);
@@ -530,19 +499,13 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
     pthread_mutex_lock(&s->mutex);
     s->calls.to_wake = &answered;
     if (s->stream == stream) {
-        conn_heard(s->conn, s->channel);
-        if (s->begins && s->forwarded_ns == 0)
-            proxy_member_reached(s->conn);
+        (void)search_lock(s->client);
+        way_heard(&s->way);
+        search_unlock(s->client);
         struct client_event event = {.kind = CLIENT_EVENT_MESSAGE, .link = s->link, .bytes = bytes};
         drop_obsolete_timer(s);
         step_quietly(s, &event);
         client_session_trim(s->pure);
-        if (s->begins && s->stream == stream) { /* it was no redirect */
-            s->begins = false;
-            turn_over(s);
-            conn_begun(s->conn, s->channel);
-            conn_leads(s->target);
-        }
     }
     s->calls.to_wake = NULL;
     pthread_mutex_unlock(&s->mutex);
@@ -552,19 +515,27 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
 
 static void take_end(struct coord_session *s, enum h2_outcome outcome, const char *why)
 {
-    struct conn *forwarder = NULL;
+    struct conn *server = conn_of(s->way.server);
+    enum way_verdict verdict = WAY_FAILS;
     if (outcome != H2_OK)
-        unreached_note_failure(s->conn, why, stream_cause(s->stream));
+        unreached_note_failure(server, why, stream_cause(s->stream));
     if (outcome == H2_UNAUTHENTICATED)
-        conn_refused(s->conn, s->channel, why);
-    else if (s->begins)
-        note_dead_end(s);
-    if (s->begins && s->forwarded_ns == 0)
-        forwarder = route_after_end(s->conn, s->stream, ROUTE_SESSION);
-    if (forwarder != NULL)
-        reroute(s, forwarder);
-    else
-        lose_stream(s, outcome != H2_OK ? why : "not the leader");
+        conn_refused(server, s->way.connection, why);
+    (void)search_enter(s->client);
+    if (outcome != H2_UNAUTHENTICATED && begins(s))
+        way_dead_end(&s->way);
+    if (stream_was_declined(s->stream))
+        verdict = way_declined(&s->way, stream_cause(s->stream) == CAUSE_OUTDATED);
+    search_leave(s->client);
+    follow_verdict(s, verdict, outcome != H2_OK ? why : "not the leader");
+}
+
+static bool is_superseded(struct coord_session *s)
+{
+    (void)search_lock(s->client);
+    bool superseded = begins(s) && way_is_superseded(&s->way);
+    search_unlock(s->client);
+    return superseded;
 }
 
 static void stream_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why)
@@ -579,7 +550,7 @@ static void stream_end(void *owner, struct stream *stream, enum h2_outcome outco
     session_unref(s);
 }
 
-const struct stream_calls session_stream_calls = {
+static const struct stream_calls session_stream_calls = {
     .message = stream_message,
     .end = stream_end,
     .method = "/coord.v1.Coord/Session",
@@ -599,7 +570,7 @@ static void redirect_all(struct coord_client *c, const char *address, struct con
             return;
         after = s->id;
         pthread_mutex_lock(&s->mutex);
-        if (s->conn == from) {
+        if (s->stream != NULL && s->way.server == &from->remote) {
             struct client_event event = {
                 .kind = CLIENT_EVENT_KEEPALIVE, .status = ERR_NOT_LEADER, .address = address};
             session_step(s, &event);
@@ -643,7 +614,8 @@ bool session_abandon(struct coord_session *s)
     s->closed = true;
     witness_dismiss(s->witness);
     set_renews(s, false);
-    set_looks_out(s, false);
+    way_look_out(search_lock(s->client), &s->way, false);
+    search_leave(s->client);
     if (has_link(s))
         s->transport->obey(s, &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
     pthread_mutex_lock(&s->client->mutex);

@@ -6,7 +6,7 @@
  * step their session and write to the socket themselves.
  *
  * Locks, outer before inner: poller.guest_mutex, session.mutex (of one session), unary.mutex,
- * leader_watch.mutex, conn.mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
+ * client.search_mutex, client.mutex or channel.mutex, lookup.mutex. Those of dispatch,
  * workers, poller and timers are innermost. No application code runs under any.
  *
  * A session is counted: by the client, by each handle, by each stream that may still call
@@ -29,7 +29,6 @@
 #include "libcoord/src/api/group.h"
 #include "libcoord/src/io/address.h"
 #include "libcoord/src/io/channel.h"
-#include "libcoord/src/io/leader_watch.h"
 #include "libcoord/src/io/poller.h"
 #include "libcoord/src/io/unary.h"
 #include "libcoord/src/session/session.h"
@@ -42,13 +41,8 @@ enum {
     CONTENT_BYTES_MAX = 1024 * 1024, /* no cell is configured to take more */
     ASYNCS_MAX = COORD_ASYNC_MAX,    /* of one session, whose callback did not begin */
     STATUS_WAIT_MS = 2000,           /* for one member to tell its status */
-    CONN_TRUSTED_MS = 2000,          /* so long a new connection is not given up for silence */
-    CONN_SILENCE_MS = 1000,          /* nor one on which calls have been waiting for less */
-    CONN_DIRECT_MS = 250,            /* for a member's own address, before a forwarder is asked */
-    SPARES_MAX = 8,                  /* of one server; a further one replaces the oldest */
     CALLBACKS_AWAITED_MS = 500,      /* so long an answer waits for events before it */
     CALLBACKS_UNAWAITED_MS = 60000,  /* and if that was in vain, none does for so long */
-    CONN_AVOIDED_MS = 10000,         /* so long whoever gave no answer is asked last */
 };
 
 /* ---- the threads that poll and run callbacks (workers.c) ---- */
@@ -158,127 +152,68 @@ void dispatch_settle(struct dispatch *d, struct coord_session *s);
  * session (then of its watches too) or a watch. */
 void dispatch_forget(struct dispatch *d, const void *who);
 
-/* ---- servers (conn.c) ---- */
+/* ---- servers (conn.c, errand.c) ---- */
 
-/* See spares.c. Under conn.mutex. */
-struct spares {
-    atomic_bool searches;
-    struct timer timer;
-    struct spare {
-        struct channel *channel; /* owned, or NULL */
-        int64_t since_ns;
-    } list[SPARES_MAX];
-    uint32_t dialled_count; /* in this search */
-    int64_t next_ns, used_ns;
-    int64_t silent_ns; /* since when somebody has waited in vain on the present channel; or 0 */
-    int64_t took_ns;   /* until the last good one was ready */
-};
-
-/* One server, whoever uses it. A connection costs a server 30 KiB: one that nobody uses is
- * closed as soon as the leader is found elsewhere. */
+/* One server, whoever uses it. It lives until the client closes. */
 struct conn {
-    struct list link;
     struct coord_client *client;
-    pthread_mutex_t mutex;
     struct endpoint address;
     char text[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
-    struct channel *channel; /* owned; NULL until used */
+    struct lookup *lookup; /* owned; NULL unless the address has a host name */
+    /* client.search_mutex. The channels and streams are owned, or NULL. */
+    struct remote remote;
+    struct channel *channels[1 + SEARCH_SPARES_MAX]; /* as in remote.connections */
+    struct stream *errands[ERRANDS_COUNT];
     struct stream *keepalive;
-    uint32_t users_count;           /* sessions with a stream to it, and calls */
-    atomic_uint channels_count;     /* that it ever had: names `channel` */
-    atomic_int_least64_t heard_ns;  /* when something last came from the server */
-    atomic_int_least64_t failed_ns; /* when it last gave no answer */
-    int64_t asked_ns;               /* when the first call began after that, on `channel` */
-    int64_t channel_since_ns;
-    int64_t led_ns;             /* when a session last began on `channel`; 0: none has */
-    int64_t dead_end_ns;        /* of the first conn_misled after that */
-    int64_t keepalive_heard_ns; /* when `keepalive` was opened, or last had a message */
     int64_t keepalive_ended_ns;
     uint32_t streams_max; /* of a proxy: its limit for one channel; 0: not known */
-    atomic_bool is_proxy;
-    bool misled;                /* of a proxy: `channel` ended at a server that does not lead */
-    bool doubted;               /* `channel` may be dead: whoever needs one next gets another */
-    struct lookup *lookup;      /* owned; NULL unless the address has a host name */
-    atomic_uint member;         /* its id, or 0 */
-    char failure[DETAIL_BYTES]; /* client.mutex: unreached.c */
+    /* client.mutex: unreached.c */
+    char failure[DETAIL_BYTES];
     unsigned failure_cause;
     int64_t failure_ns;
-    struct spares spares;
-    atomic_uint superseded; /* the last channel that was silent while a spare was not */
-    bool forwards;          /* it has been a session's forwarder, so it forwards `keepalive` too */
-    /* route.c */
-    atomic_bool is_mapped; /* a port mapping leads from this member's address to another member */
-    atomic_int_least64_t forwarded_ns; /* when it last answered through a forwarder */
-    atomic_int_least64_t probe_ns;
-    atomic_uint probes_count;
 };
+/* Both accept NULL. */
+static inline struct conn *conn_of(struct remote *r)
+{
+    return container_of_or_null(r, struct conn, remote);
+}
+static inline struct remote *remote_of(struct conn *c)
+{
+    return c != NULL ? &c->remote : NULL;
+}
+
+/* One step of the search stands between these two. Any thread may take one. */
+struct client_search *search_enter(struct coord_client *client);
+void search_leave(struct coord_client *client);
+/* Cheaper forms. After search_lock the state of the connections may be old, and search_unlock is
+ * for a step that gives no order. */
+struct client_search *search_lock(struct coord_client *client);
+void search_unlock(struct coord_client *client);
+/* Within a step: opens the stream of a way that has just begun. */
+struct stream *conn_open_way(const struct way *w, const struct stream_calls *calls, void *owner);
+/* Within a step: carries out SEARCH_BEGIN_ERRAND. */
+void errand_begin(struct conn *c, const struct search_order *order);
+
 /* NULL if the address is none, or there are too many. */
 struct conn *conn_get(struct coord_client *client, const char *address);
-/* Both make their caller a user, until conn_leave. *ret_alone: nobody else is one, and there
- * is no stream of KeepAlives. `to` is the member to which it forwards the stream, or NULL. */
-struct stream *conn_session_stream(struct conn *c, const struct conn *to, struct coord_session *s,
-                                   bool *ret_alone, uint32_t *ret_channel);
-struct stream *conn_call(struct conn *c, const struct conn *to, const struct stream_calls *calls,
-                         void *owner, uint32_t *ret_channel);
-/* The same for a stream whose silence says nothing of the server. */
-struct stream *conn_quiet_stream(struct conn *c, const struct stream_calls *calls, void *owner);
 bool conn_has_tls(const struct conn *c);
-/* Takes it over. The mutex is held. */
-void conn_set_channel(struct conn *c, struct channel *channel);
+/* A channel has become ready. Its mutex is held. */
+void conn_is_ready(struct conn *c);
+/* Each of these is a step of its own; see remote_ask and the following in search.h. */
+struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
+                         uint32_t *ret_channel);
 void conn_leave(struct conn *c);
-void conn_close_if_unused(struct conn *c);
-/* A call ended as H2_UNAUTHENTICATED. A new connection follows soon: it may have new TLS files. */
-void conn_refused(struct conn *c, uint32_t channel, const char *why);
-/* The next call gets a new channel, which a load balancer may pass to another server. */
-void conn_redial(struct conn *c, uint32_t channel);
-/* Something came over this channel of it. */
 void conn_heard(struct conn *c, uint32_t channel);
-/* Whoever says so has waited in vain on this channel of it since then. */
 void conn_doubt(struct conn *c, uint32_t channel, int64_t since_ns);
-/* So has a call, until its deadline. */
-void conn_unanswered(struct conn *c, uint32_t channel);
-/* The server that answered on this channel does not lead. */
-void conn_misled(struct conn *c, uint32_t channel);
-/* A session has begun on this channel. */
-void conn_begun(struct conn *c, uint32_t channel);
-/* It gave no answer, or none in time. */
-void conn_failed(struct conn *c);
-/* A moment ago, and nothing came from it since: others are asked first. */
-bool conn_failed_lately(const struct conn *c);
+void conn_refused(struct conn *c, uint32_t channel, const char *why); /* H2_UNAUTHENTICATED */
 void conn_beat(struct conn *c, struct slice beat);
 /* To a member of a Byzantine cell. The Beat is dropped if that has just failed, or reads none. */
 void conn_beat_member(struct conn *c, struct slice beat);
-/* There the next session asks first. Closes those that nobody uses. */
-void conn_leads(struct conn *c);
-bool conn_is_leader(const struct conn *c);
-/* No longer, it seems. */
-void conn_leads_not(struct conn *c);
-/* Its channel closes after the last stream; then it may be freed. */
-void conn_close(struct conn *c);
-void conn_free(struct conn *c);
 
-/* ---- load balancers (proxy.c, spares.c) ---- */
-
-void spares_init(struct conn *c);
-/* The next two need conn.mutex. The first spare is dialled at that time. */
-void spares_search(struct conn *c, int64_t from_ns);
-/* A stream begins. Spares follow if its channel does not answer soon. */
-void spares_back_up(struct conn *c);
-/* A channel has become ready, or was dropped. In the polling thread, or with conn.mutex. */
-void spares_wake(struct conn *c);
-
-/* The client has a proxy among its endpoints, or has needed a forwarder. */
-bool proxy_is_used(const struct coord_client *c);
-/* After the member list has changed. client.mutex is held. */
-void proxies_mark(struct coord_client *c);
-/* A session begins to wait for this server. Returns when it gives up unless the connection stands.
- */
-int64_t proxy_member_deadline(struct conn *conn);
-void proxy_member_reached(struct conn *conn);
-/* It is a proxy, and no member that was tried since has answered at its own address. */
-bool proxy_is_only_way(const struct conn *conn);
-/* It has never answered, and the wait for the members' addresses is over. */
-bool proxy_hides(const struct conn *member);
+void client_conns_init(struct coord_client *client);
+/* The channels close after their last streams. Then client_conns_free may follow. */
+void client_conns_close(struct coord_client *client);
+void client_conns_free(struct coord_client *client);
 
 enum err client_status_of(const Coord__V1__Answer *answer); /* session_reply.c */
 
@@ -319,10 +254,7 @@ struct coord_client {
     unsigned process; /* engine_forks_count where it was opened */
     bool loop;        /* coord_client_open_loop: no thread may block for it */
     pthread_mutex_t mutex;
-    pthread_cond_t changed; /* calls_count fell to 0, or discovery ended */
-    struct list conns;
-    uint32_t conns_count;
-    struct conn *leader;       /* as far as is known, or NULL */
+    pthread_cond_t changed;    /* calls_count fell to 0, or discovery ended */
     struct list sessions;      /* of struct coord_session */
     struct list turns_waiting; /* of struct coord_session: attach_limit.c */
     uint32_t turns_count, turns_waiting_count;
@@ -348,13 +280,8 @@ struct coord_client {
     } metadata[H2_METADATA_MAX];
     struct address_list *endpoints; /* owned: as given, then the other members; NULL once closed */
     uint32_t given_count;
-    struct list_version members; /* from which the others are */
-    atomic_uint round_trip_ms;   /* measured by discovery; 0 for a nearby cell */
-    atomic_bool has_proxy;
-    struct conn *_Atomic forwarder;        /* the last that has forwarded for it, or NULL */
-    atomic_int_least64_t members_until_ns; /* proxy.c; 0: no member's address has failed */
-    struct conn *named_leader;             /* unreached.c */
-    int64_t named_leader_ns;
+    struct list_version members;      /* from which the others are */
+    atomic_uint round_trip_ms;        /* measured by discovery; 0 for a nearby cell */
     char epoch_refusal[DETAIL_BYTES]; /* unreached.c */
     int64_t epoch_refusal_ns;
     bool epoch_waits;               /* the cause of that refusal; else the server is outdated */
@@ -367,9 +294,15 @@ struct coord_client {
     struct tls_folder *tls; /* owned; NULL: plain connections */
     struct engine *engine;  /* joined until the client is closed */
     struct dispatch dispatch;
-    struct leader_watch leader_watch;
     pthread_mutex_t own_mutex; /* of own_calls; ranks like a session.mutex */
     struct call_group own_calls;
+
+    /* conn.c */
+    pthread_mutex_t search_mutex;
+    struct client_search search; /* its remotes are those of the client's conns */
+    struct timer search_timer;
+    uint32_t conns_count;
+    atomic_bool awaits_channels; /* the search wants a tick when one is ready */
 
     /* loop.c */
     atomic_bool callbacks_due, dispatching;

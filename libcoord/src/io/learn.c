@@ -2,7 +2,7 @@
 #include "libcoord/src/inner.h"
 
 struct learned {
-    struct conn *conns[LEARNED_MAX];
+    struct remote *members[LEARNED_MAX];
     uint32_t ids[LEARNED_MAX], count;
 };
 
@@ -10,7 +10,7 @@ struct learned {
 static void add(struct coord_client *c, struct learned *l, uint32_t id, const char *address)
 {
     if (l->count < client_kind(c)->addresses_max &&
-        (l->conns[l->count] = conn_get(c, address)) != NULL)
+        (l->members[l->count] = remote_of(conn_get(c, address))) != NULL)
         l->ids[l->count++] = id;
 }
 
@@ -46,16 +46,16 @@ bool client_is_past(struct coord_client *c, const Coord__V1__Answer *a)
 static void adopt(struct coord_client *c, const struct learned *l, uint64_t epoch, uint64_t version)
 {
     client_learn_epoch(c, epoch);
+    struct client_search *search = search_lock(c);
     pthread_mutex_lock(&c->mutex);
     if (l->count > 0 && list_version_advance(&c->members, epoch, version)) {
         c->endpoints->count = c->given_count;
-        for (uint32_t i = 0; i < l->count; i++) {
-            l->conns[i]->member = l->ids[i];
-            (void)address_list_add(c->endpoints, l->conns[i]->text);
-        }
-        proxies_mark(c);
+        for (uint32_t i = 0; i < l->count; i++)
+            (void)address_list_add(c->endpoints, l->members[i]->address);
+        search_set_members(search, l->members, l->ids, l->count);
     }
     pthread_mutex_unlock(&c->mutex);
+    search_unlock(c);
 }
 
 void client_learn_list(struct coord_client *c, const Coord__V1__MemberList *list)

@@ -10,7 +10,6 @@
 
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 
 enum {
@@ -22,16 +21,14 @@ enum {
 /* The call to one server. */
 struct leg {
     struct unary *unary;
-    struct conn *conn;      /* NULL: the address is none */
-    struct conn *forwarder; /* that forwards `stream` to it, or NULL */
-    uint32_t channel;       /* of the server that `stream` goes to */
-    int64_t detour_ns;      /* when a forwarder may take over; NEVER_NS: not for the wait */
-    bool may_detour;
+    struct conn *conn; /* NULL: the address is none */
+    struct way way;
     struct stream *stream; /* owned; NULL unless it is under way */
     int64_t begun_ns;
     int64_t deadline_ns;
     uint32_t sends_count, member;
     bool has_answer;
+    bool is_cut_short; /* by WAY_FAILS */
     struct buffer answer;
 };
 
@@ -52,11 +49,9 @@ struct unary {
     struct unary_found *found;
 
     pthread_mutex_t mutex;
-    struct conn *dead_end; /* a proxy that has been of no use, or NULL */
-    uint32_t dead_end_channel;
+    struct way dead_end; /* through a proxy that has been of no use; or its server is NULL */
     bool was_forwarded;
-    bool looks_out; /* counted in client->leader_watch */
-    bool planned;   /* `legs` is filled */
+    bool planned; /* `legs` is filled */
     uint32_t legs_count, begun_count, ended_count;
     int64_t next_ns, interval_ns; /* when the next leg begins, and between two */
     struct leg legs[SERVERS_MAX];
@@ -117,41 +112,31 @@ void unary_release(struct unary *u)
 static void on_message(void *owner, struct stream *stream, struct slice bytes);
 static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
 
-static struct conn *server_of(const struct leg *l)
+static bool finds_cell(const struct unary *u)
 {
-    return l->forwarder != NULL ? l->forwarder : l->conn;
-}
-
-static struct unary_way way_of(const struct leg *l)
-{
-    return (struct unary_way){l->conn, server_of(l), l->channel, l->forwarder != NULL};
-}
-
-static enum route_user user_of(const struct leg *l)
-{
-    return l->unary->search.seeks_leader ? ROUTE_SESSION : ROUTE_CALL;
+    return u->search.way == WAY_ADDRESS;
 }
 
 static void note_dead_end(const struct leg *l)
 {
-    if (!server_of(l)->is_proxy)
-        return;
-    l->unary->dead_end = server_of(l);
-    l->unary->dead_end_channel = l->channel;
+    if (l->way.is_proxied)
+        l->unary->dead_end = l->way;
 }
 
 static void note_turned_away(const struct leg *l)
 {
     if (l->unary->found != NULL)
         l->unary->found->turned_away_count++;
-    if (l->unary->search.redials)
-        conn_redial(server_of(l), l->channel);
+    (void)search_lock(l->unary->client);
+    way_turned_away(&l->way);
+    search_unlock(l->unary->client);
 }
 
+/* Ends a step of the search in which the leg's way has begun. */
 static void leg_send(struct leg *l)
 {
     static const char method[] = "/coord.v1.Coord/Execute";
-    static const struct stream_calls calls[] = {
+    static const struct stream_calls plain[] = {
         {.method = method, .message = on_message, .end = on_end},
         {.method = method, .for_any_cell = true, .message = on_message, .end = on_end}};
     static const struct stream_calls early = {
@@ -159,52 +144,62 @@ static void leg_send(struct leg *l)
     /* Servers before 0.5.0 would answer an Execute themselves. */
     static const struct stream_calls forwarded = {
         .method = "/coord.v1.Coord/ExecuteAt", .message = on_message, .end = on_end};
-    atomic_fetch_add(&l->unary->references, 1);
+    struct unary *u = l->unary;
+    const struct stream_calls *calls = &plain[u->for_any_cell];
+    if (l->way.is_forwarded)
+        calls = &forwarded;
+    else if (u->asks_status && u->client->is_short_lived)
+        calls = &early;
+    atomic_fetch_add(&u->references, 1);
     l->sends_count++;
-    if (l->forwarder != NULL)
-        l->stream = conn_call(l->forwarder, l->conn, &forwarded, l, &l->channel);
-    else if (l->unary->asks_status && l->unary->client->is_short_lived)
-        l->stream = conn_call(l->conn, NULL, &early, l, &l->channel);
-    else
-        l->stream = conn_call(l->conn, NULL, &calls[l->unary->for_any_cell], l, &l->channel);
-    stream_send(l->stream, buffer_slice(&l->unary->request));
+    l->stream = conn_open_way(&l->way, calls, l);
+    search_leave(u->client);
+    stream_send(l->stream, buffer_slice(&u->request));
+}
+
+static void drop_stream(struct leg *l)
+{
+    stream_drop(l->stream);
+    l->stream = NULL;
+    buffer_release(&l->answer);
 }
 
 static void leg_drop(struct leg *l)
 {
     if (l->stream == NULL)
         return;
-    stream_drop(l->stream);
-    l->stream = NULL;
-    conn_leave(server_of(l));
-    buffer_release(&l->answer);
+    drop_stream(l);
+    way_look_out(search_lock(l->unary->client), &l->way, false);
+    way_end(&l->way);
+    search_leave(l->unary->client);
 }
 
-/* The request has not arrived. With a NULL forwarder it goes to the member's own address again,
- * which may merely be slow, and otherwise yields the reason for the failure. */
-static void leg_reroute(struct leg *l, struct conn *forwarder)
+/* Takes the first way, or the better one after WAY_AGAIN. */
+static void leg_take_way(struct leg *l)
 {
-    leg_drop(l);
-    l->forwarder = forwarder;
-    l->may_detour = false;
-    l->detour_ns = NEVER_NS;
+    drop_stream(l);
     l->sends_count = 0;
+    (void)search_enter(l->unary->client);
+    way_end(&l->way);
+    way_begin(&l->way, &l->conn->remote);
     leg_send(l);
 }
 
 /* After the end of its stream. False if there is no other way. */
 static bool leg_tries_other_way(struct leg *l, const char *why)
 {
-    struct conn *forwarder = l->may_detour ? route_after_end(l->conn, l->stream, user_of(l)) : NULL;
-    if (l->forwarder != NULL && route_was_declined(l->stream) && !l->unary->search.seeks_leader) {
-        note_dead_end(l);
-        route_failed(l->conn);
-    } else if (forwarder == NULL) {
+    if (!stream_was_declined(l->stream))
         return false;
-    } else {
+    (void)search_enter(l->unary->client);
+    enum way_verdict verdict = way_declined(&l->way, stream_cause(l->stream) == CAUSE_OUTDATED);
+    search_leave(l->unary->client);
+    if (verdict != WAY_AGAIN)
+        return false;
+    if (l->way.is_forwarded)
+        note_dead_end(l);
+    else
         unreached_note_failure(l->conn, why, stream_cause(l->stream));
-    }
-    leg_reroute(l, forwarder);
+    leg_take_way(l);
     return true;
 }
 
@@ -218,7 +213,7 @@ static void note_unknown_cell(struct unary_found *found, const char *names)
 static bool is_other_cell(const struct unary *u, const Coord__V1__Answer *a)
 {
     const char *wanted = u->client->wanted_name;
-    return u->search.finds_cell && wanted[0] != '\0' && strcmp(a->member->cell_name, wanted) != 0;
+    return finds_cell(u) && wanted[0] != '\0' && strcmp(a->member->cell_name, wanted) != 0;
 }
 
 /* Ends the search if the answer is acceptable. */
@@ -226,12 +221,12 @@ static void judge(struct leg *l)
 {
     struct unary *u = l->unary;
     Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, l->answer.length, l->answer.data);
-    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER && !u->search.finds_cell)
+    if (a != NULL && a->body_case == COORD__V1__ANSWER__BODY_MEMBER && !finds_cell(u))
         client_learn_status(u->client, a->member);
     const char *refused = a == NULL                   ? "the server sent an invalid answer"
                           : u->search.refuses != NULL ? u->search.refuses(a)
                                                       : NULL;
-    if (a != NULL && a->epoch != 0 && !u->search.finds_cell)
+    if (a != NULL && a->epoch != 0 && !finds_cell(u))
         client_learn_epoch(u->client, a->epoch);
     char outdated[DETAIL_BYTES];
     if (refused == NULL && client_is_past(u->client, a)) {
@@ -252,10 +247,12 @@ static void judge(struct leg *l)
     }
     u->found->answer = a;
     u->found->address = l->conn->text;
-    u->found->is_local = u->search.finds_cell && stream_is_local(l->stream);
+    u->found->is_local = finds_cell(u) && stream_is_local(l->stream);
+    (void)search_lock(u->client);
     for (struct leg *earlier = u->legs; earlier < l; earlier++)
         if (earlier->stream != NULL) /* it is slow, or not there */
-            conn_failed(earlier->conn);
+            remote_failed(&earlier->conn->remote);
+    search_unlock(u->client);
 }
 
 /* Whether this failure should replace the known reason why the member is out of reach. The
@@ -263,9 +260,9 @@ static void judge(struct leg *l)
  * begun, and a server of 0.4.0 declines to forward; none says anything about the member. */
 static bool leg_explains_failure(const struct leg *l, unsigned cause)
 {
-    if (cause == CAUSE_NO_ANSWER && now_ns() >= ns_min(l->unary->search.deadline_ns, l->detour_ns))
+    if (cause == CAUSE_NO_ANSWER && (l->is_cut_short || now_ns() >= l->unary->search.deadline_ns))
         return !unreached_has_failure(l->conn);
-    return l->forwarder == NULL || l->stream == NULL ||
+    return !l->way.is_forwarded || l->stream == NULL ||
            stream_status(l->stream) != STATUS_UNIMPLEMENTED;
 }
 
@@ -273,21 +270,20 @@ static bool leg_explains_failure(const struct leg *l, unsigned cause)
 static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
     struct unary *u = l->unary;
-    if (u->search.seeks_leader) {
+    if (way_seeks_leader(u->search.way)) {
         /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a search seeks the leader */
-        u->found->way = way_of(l);
+        u->found->way = l->way;
         u->found->is_unseen |= !stream_has_server(l->stream);
     }
-    if (failure == NULL) {
-        conn_heard(server_of(l), l->channel);
-        route_worked(l->conn, server_of(l));
-        proxy_member_reached(server_of(l));
-        u->was_forwarded |= l->forwarder != NULL;
-    } else if (l->conn != NULL && !u->search.is_direct) {
-        conn_failed(l->conn);
-        if (leg_explains_failure(l, cause))
-            unreached_note_failure(l->conn, failure, cause);
-    }
+    (void)search_lock(u->client);
+    if (failure == NULL)
+        way_answered(&l->way);
+    else if (l->conn != NULL)
+        remote_failed(&l->conn->remote);
+    search_leave(u->client);
+    u->was_forwarded |= failure == NULL && l->way.is_forwarded;
+    if (failure != NULL && l->conn != NULL && leg_explains_failure(l, cause))
+        unreached_note_failure(l->conn, failure, cause);
     if (u->replies != NULL) {
         struct unary_reply *reply = &u->replies[l - u->legs];
         (void)snprintf(reply->why, sizeof reply->why, "%s", failure != NULL ? failure : "");
@@ -316,7 +312,7 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
 
 static void leg_refused(struct leg *l, const char *why)
 {
-    conn_refused(server_of(l), l->channel, why);
+    conn_refused(conn_of(l->way.server), l->way.connection, why);
     if (l->unary->found != NULL)
         l->unary->found->refusals_count++;
 }
@@ -325,42 +321,32 @@ static void leg_refused(struct leg *l, const char *why)
 static void leg_failed(struct leg *l, enum h2_outcome outcome, const char *why)
 {
     struct unary *u = l->unary;
-    const struct unary_way way = way_of(l);
-    bool has_server = stream_has_server(l->stream);
-    if (outcome == H2_UNAUTHENTICATED)
+    bool has_server = stream_has_server(l->stream), seeks = way_seeks_leader(u->search.way);
+    if (outcome == H2_UNAUTHENTICATED) {
         leg_refused(l, why);
-    else if (u->search.seeks_leader)
-        route_dead_end(&way);
-    else if (has_server)
+    } else if (seeks) {
+        (void)search_enter(u->client);
+        way_dead_end(&l->way);
+        search_leave(u->client);
+    } else if (has_server) {
         note_dead_end(l);
+    }
     if (has_server || outcome == H2_UNAUTHENTICATED)
         note_turned_away(l);
-    if (u->search.seeks_leader)
-        u->found->is_unseen = outcome == H2_REFUSED || route_was_declined(l->stream);
+    if (seeks)
+        u->found->is_unseen = outcome == H2_REFUSED || stream_was_declined(l->stream);
 }
 
-/* A survey reports who answers at a mapped address. */
-static void leg_choose_way(struct leg *l)
+static void leg_tick(struct leg *l)
 {
-    const struct unary *u = l->unary;
-    if (u->search.is_direct || u->search.finds_cell ||
-        (l->conn->is_mapped && u->replies != NULL && u->legs_count > 1))
-        return;
-    l->forwarder = route_remembered(l->conn, user_of(l));
-    l->may_detour = l->forwarder == NULL;
-    if (l->may_detour)
-        l->detour_ns = route_wait_until(l->conn);
-}
-
-static void leg_stop_waiting(struct leg *l)
-{
-    struct conn *forwarder = route_after_wait(l->conn, l->stream, user_of(l));
-    if (forwarder != NULL)
-        leg_reroute(l, forwarder);
-    else if (l->unary->search.seeks_leader && proxy_is_used(l->unary->client) &&
-             !stream_has_server(l->stream))
+    (void)search_enter(l->unary->client);
+    enum way_verdict verdict = way_tick(&l->way, stream_reach(l->stream));
+    search_leave(l->unary->client);
+    l->is_cut_short = verdict == WAY_FAILS;
+    if (verdict == WAY_AGAIN)
+        leg_take_way(l);
+    else if (verdict == WAY_FAILS)
         leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
-    l->detour_ns = NEVER_NS; /* last, because leg_explains_failure reads it */
 }
 
 static void leg_begin(struct unary *u, int64_t now)
@@ -369,14 +355,12 @@ static void leg_begin(struct unary *u, int64_t now)
     l->unary = u;
     l->begun_ns = now;
     l->deadline_ns = ns_min(u->search.deadline_ns, deadline_of(u->search.patience_ms));
+    l->way.kind = u->search.way;
     u->next_ns = now + u->interval_ns;
-    l->detour_ns = NEVER_NS;
-    if (l->conn == NULL) {
+    if (l->conn != NULL)
+        leg_take_way(l);
+    else
         leg_end(l, "invalid server address", 0);
-        return;
-    }
-    leg_choose_way(l);
-    leg_send(l);
 }
 
 static int64_t leg_silent_since(const struct leg *l)
@@ -394,11 +378,11 @@ static int64_t leg_overdue_at(const struct leg *l)
 
 static void leg_time_out(struct leg *l)
 {
-    conn_unanswered(server_of(l), l->channel);
-    if (l->unary->search.seeks_leader) {
-        conn_failed(server_of(l));
+    (void)search_enter(l->unary->client);
+    way_timed_out(&l->way);
+    search_leave(l->unary->client);
+    if (way_seeks_leader(l->way.kind))
         l->unary->found->is_silent = true;
-    }
     leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
 }
 
@@ -407,20 +391,19 @@ static void leg_time_out(struct leg *l)
 static int64_t leg_look_out(struct leg *l, int64_t now)
 {
     struct unary *u = l->unary;
-    const char *leader;
     int64_t at_ns =
         leg_silent_since(l) + ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + u->client->round_trip_ms);
     if (now < at_ns)
         return at_ns;
-    if (!u->looks_out)
-        leader_watch_join(&u->client->leader_watch, l->conn);
-    u->looks_out = true;
-    u->found->term = leader_watch_term(&u->client->leader_watch, &leader);
-    if (u->found->term > u->search.after_term && strcmp(leader, l->conn->text) != 0)
-        u->found->successor = leader;
-    u->found->is_superseded = server_of(l)->superseded == l->channel;
+    struct client_search *search = search_enter(u->client);
+    way_look_out(search, &l->way, true);
+    u->found->term = search->term;
+    if (search->term > u->search.after_term && search->term_leader != l->way.target)
+        u->found->successor = search->term_leader->address;
+    u->found->is_superseded = way_is_superseded(&l->way);
+    search_leave(u->client);
     if (u->found->successor != NULL || u->found->is_superseded) {
-        u->found->way = way_of(l);
+        u->found->way = l->way;
         reason_add(u->found->why, l->conn->text, stream_overdue(l->stream));
         leg_drop(l);
         u->ended_count++;
@@ -443,10 +426,12 @@ static void plan_search(struct unary *u, int64_t left_ns)
     for (uint64_t i = 0; i < endpoints.count; i++) {
         struct conn *c =
             conn_get(u->client, endpoints.list[(u->search.first + i) % endpoints.count]);
-        if (c != NULL && conn_failed_lately(c))
+        (void)search_lock(u->client);
+        if (c != NULL && remote_failed_lately(&c->remote))
             last[last_count++] = c;
         else if (c != NULL)
             u->legs[u->legs_count++].conn = c;
+        search_unlock(u->client);
     }
     for (uint32_t i = 0; i < last_count; i++)
         u->legs[u->legs_count++].conn = last[i];
@@ -457,7 +442,7 @@ static void plan_search(struct unary *u, int64_t left_ns)
 /* Returns false if it has to wait. */
 static bool plan(struct unary *u, int64_t now)
 {
-    if (!u->search.finds_cell && !u->for_any_cell && !client_has_cell(u->client))
+    if (!finds_cell(u) && !u->for_any_cell && !client_has_cell(u->client))
         return false;
     if (u->found != NULL && u->search.deadline_ns - now >= NS_PER_MS)
         plan_search(u, u->search.deadline_ns - now);
@@ -477,16 +462,16 @@ static int64_t advance(struct unary *u)
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
         if (l->stream != NULL && leg_overdue_at(l) <= now)
             leg_time_out(l);
-        else if (l->stream != NULL && l->detour_ns <= now)
-            leg_stop_waiting(l);
+        else if (l->stream != NULL && l->way.wake_ns <= now)
+            leg_tick(l);
     }
     while (u->begun_count < u->legs_count && u->next_ns <= now)
         leg_begin(u, now);
-    if (u->search.can_repeat && u->legs[0].stream != NULL)
+    if (u->search.way == WAY_READ && u->legs[0].stream != NULL)
         at_ns = leg_look_out(&u->legs[0], now);
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++)
         if (l->stream != NULL)
-            at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->detour_ns));
+            at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->way.wake_ns));
     if (u->begun_count < u->legs_count)
         at_ns = ns_min(at_ns, u->next_ns);
     return u->ended_count < u->legs_count ? at_ns : 0;
@@ -514,10 +499,12 @@ static void advance_or_finish(struct unary *u)
     }
     for (uint32_t i = 0; i < u->begun_count; i++)
         leg_drop(&u->legs[i]);
-    if (u->looks_out)
-        leader_watch_leave(&client->leader_watch);
-    if (u->dead_end != NULL && (u->found != NULL ? u->found->answer == NULL : !u->was_forwarded))
-        conn_misled(u->dead_end, u->dead_end_channel);
+    if (u->dead_end.server != NULL &&
+        (u->found != NULL ? u->found->answer == NULL : !u->was_forwarded)) {
+        (void)search_enter(client);
+        remote_misled(u->dead_end.server, u->dead_end.connection);
+        search_leave(client);
+    }
     explain_rest(u);
     pthread_mutex_unlock(&u->mutex);
     pthread_mutex_lock(&client->mutex);
@@ -564,7 +551,9 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
         (outcome != H2_OK && outcome != H2_REFUSED && leg_tries_other_way(l, why))) {
         pthread_mutex_unlock(&u->mutex);
     } else if (outcome == H2_REFUSED && l->sends_count < SENDS_MAX) {
-        leg_drop(l);
+        drop_stream(l);
+        (void)search_enter(u->client);
+        way_renew(&l->way);
         leg_send(l);
         pthread_mutex_unlock(&u->mutex);
     } else {
@@ -615,7 +604,8 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
     if (request != NULL) {
         u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS ||
                           request == unary_any_status_request();
-        u->search.finds_cell |= request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_FOUND;
+        if (request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_FOUND)
+            u->search.way = WAY_ADDRESS;
         u->asks_status = request == unary_status_request();
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
@@ -645,7 +635,8 @@ struct unary *unary_until_begin(struct coord_client *client,
     struct unary *u = check_calloc(1, sizeof *u);
     CHECK(count <= SERVERS_MAX);
     u->suffices = suffices;
-    u->search.finds_cell = suffices != NULL;
+    /* A survey reports who answers at a mapped address. */
+    u->search.way = suffices != NULL ? WAY_ADDRESS : count > 1 ? WAY_SURVEY : WAY_MEMBER;
     u->replies = replies;
     u->search.patience_ms = timeout_ms > 0 ? timeout_ms : 0;
     u->search.deadline_ns = deadline_of(u->search.patience_ms);

@@ -5,6 +5,7 @@
 #define LIBCOORD_UNARY_H
 
 #include "libcoord/src/io/reason.h"
+#include "libcoord/src/search/way.h"
 #include "libcoord/src/session/session.h"
 
 struct conn;
@@ -37,27 +38,15 @@ struct unary_search {
     /* Returns NULL if the answer is acceptable, else the reason. Without it, any is. */
     const char *(*refuses)(const Coord__V1__Answer *answer);
     const char *only; /* the one address to ask instead of the endpoints, or NULL */
-    bool is_direct;   /* takes no forwarder (route.h) */
-    bool finds_cell;  /* does not wait for the cell to be found */
-    bool redials;     /* a server that turns the call away gets a new connection for the next */
-    /* With `only`: the caller goes on to other servers by itself, as a session does. So the call
-     * takes a session's routes, and ends when these fail. */
-    bool seeks_leader;
-    /* With that: the call also ends when it waits in silence, and a better connection stands, or
-     * another server leads in a later term than after_term. */
-    bool can_repeat;
-    uint64_t after_term;
-};
-/* Where a call or a session's stream went. */
-struct unary_way {
-    struct conn *target, *server; /* the second forwards to the first, or is the same */
-    uint32_t channel;             /* of `server` */
-    bool is_forwarded;
+    /* WAY_ADDRESS is for finding the cell, so it does not wait for that. The kinds that seek the
+     * leader need `only`. */
+    enum way_kind way;
+    uint64_t after_term; /* WAY_READ ends in silence if another server leads in a later term */
 };
 struct unary_found {
     Coord__V1__Answer *answer;  /* to be freed; NULL if there was none */
     const char *address;        /* of the server that answered; valid until the client closes */
-    bool is_local;              /* with finds_cell: as from stream_is_local */
+    bool is_local;              /* with WAY_ADDRESS: as from stream_is_local */
     char why[DETAIL_BYTES];     /* if there was none */
     unsigned cause;             /* of all calls that failed */
     uint32_t refusals_count;    /* calls that ended as H2_UNAUTHENTICATED */
@@ -66,8 +55,8 @@ struct unary_found {
     char cells[DETAIL_BYTES];   /* the names that the last of them has */
     uint32_t turned_away_count; /* calls that a server has refused, for whatever reason */
 
-    /* With seeks_leader. */
-    struct unary_way way;  /* zero if nobody was asked */
+    /* For a call that seeks the leader. */
+    struct way way;        /* its server is NULL if nobody was asked */
     uint64_t term;         /* the last that the call has heard of, or 0 */
     const char *successor; /* the leader of that term, if the call has ended for it; or NULL */
     bool is_superseded;    /* the call has ended for a better connection */

@@ -15,10 +15,8 @@ static bool is_recent(int64_t at_ns)
 void unreached_note_leader(struct coord_client *client, const char *address)
 {
     struct conn *named = conn_get(client, address);
-    pthread_mutex_lock(&client->mutex);
-    client->named_leader = named;
-    client->named_leader_ns = now_ns();
-    pthread_mutex_unlock(&client->mutex);
+    search_note_leader(search_lock(client), remote_of(named));
+    search_unlock(client);
 }
 
 /* After a restore most endpoints are dead, and their failures would hide the reason. */
@@ -36,6 +34,9 @@ static void note_epoch_refusal(const struct conn *c)
 
 void unreached_note_failure(struct conn *c, const char *why, unsigned cause)
 {
+    (void)search_lock(c->client);
+    remote_broke(&c->remote);
+    search_unlock(c->client);
     pthread_mutex_lock(&c->client->mutex);
     (void)snprintf(c->failure, sizeof c->failure, "%s", why);
     c->failure_ns = now_ns();
@@ -90,16 +91,17 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
         discover_explain(client, ret);
         return;
     }
+    const struct client_search *search = search_lock(client);
+    const struct conn *c = conn_of(search->named_leader);
     pthread_mutex_lock(&client->mutex);
-    const struct conn *c = client->named_leader;
     if (is_recent(client->epoch_refusal_ns)) {
         memcpy(ret, client->epoch_refusal, DETAIL_BYTES);
     } else if (is_recent(client->tls_refusal_ns)) {
         memcpy(ret, client->tls_refusal, DETAIL_BYTES);
-    } else if (c != NULL && is_recent(client->named_leader_ns) &&
-               atomic_load(&c->heard_ns) < client->named_leader_ns) {
-        if (c->member != 0)
-            (void)snprintf(member, sizeof member, "member %u", c->member);
+    } else if (c != NULL && is_recent(search->named_leader_ns) &&
+               c->remote.heard_ns < search->named_leader_ns) {
+        if (c->remote.member != 0)
+            (void)snprintf(member, sizeof member, "member %u", c->remote.member);
         (void)snprintf(ret, DETAIL_BYTES,
                        "%s leads, but its address %.100s cannot be reached from here: %.70s",
                        member, c->text, is_recent(c->failure_ns) ? c->failure : NO_ANSWER);
@@ -108,4 +110,5 @@ void unreached_explain(struct coord_client *client, const char *last_failure,
                        last_failure[0] != '\0' ? ": " : "", last_failure);
     }
     pthread_mutex_unlock(&client->mutex);
+    search_unlock(client);
 }

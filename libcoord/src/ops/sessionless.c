@@ -1,8 +1,8 @@
 /* sessionless.c - sends the requests of a handle without a session to the leader, one by one.
  *
- * A request finds the leader as a session's Open does: session/leader_search.h chooses the servers
- * and the pauses, io/route.h the way to each, and io/leader_watch.h ends the wait for a silent
- * leader. The client remembers the leader for later requests and sessions.
+ * A request finds the leader as a session's Open does: search/leader_search.h chooses the servers
+ * and the pauses, and search/way.h the way to each. A lookout ends the wait for a silent leader.
+ * The client remembers the leader for later requests and sessions.
  *
  * A read can be repeated, so it goes to each server itself. A write follows a status request that
  * has found the leader, and is sent again only if it has certainly not been applied. */
@@ -10,11 +10,10 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/io/route.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/ops.h"
-#include "libcoord/src/session/leader_search.h"
+#include "libcoord/src/search/leader_search.h"
 
 enum {
     TRANSFER_MS_MAX = 60000,
@@ -79,8 +78,7 @@ static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *
         .patience_ms = c->client->is_short_lived
                            ? TRANSFER_MS_MAX
                            : ns_max(silence_ms, client_patience_ms(c->client)),
-        .seeks_leader = true,
-        .can_repeat = q->asks_status || !q->writes,
+        .way = q->asks_status || !q->writes ? WAY_READ : WAY_WRITE,
         .after_term = q->term,
     };
     return call_ask_first(c, request, at, answered);
@@ -109,12 +107,15 @@ static coord_error attempt(struct call *c)
     struct sessionless *q = c->sessionless;
     if (is_overdue(c))
         return give_up(c);
-    const struct conn *server = conn_get(c->client, leader_search_address(&q->search));
-    q->sends_left = server != NULL && server->is_proxy && q->writes ? PROXY_SENDS_MAX - 1 : 0;
-    q->asks_status = q->writes || (server != NULL && server->member == 0 && !server->is_proxy);
+    const struct remote *r = remote_of(conn_get(c->client, leader_search_address(&q->search)));
+    const struct client_search *search = search_lock(c->client);
+    bool is_known_leader = r != NULL && r == search->leader;
+    q->sends_left = r != NULL && r->is_proxy && q->writes ? PROXY_SENDS_MAX - 1 : 0;
+    q->asks_status = q->writes || (r != NULL && r->member == 0 && !r->is_proxy);
+    search_unlock(c->client);
     if (q->asks_status)
         return ask_current(c, unary_status_request(), q->search.timeout_ms);
-    return send_request(c, server != NULL && conn_is_leader(server));
+    return send_request(c, is_known_leader);
 }
 
 static coord_error resume(struct call *c, coord_error e)
@@ -146,6 +147,21 @@ static coord_error repeat(struct call *c, coord_error e)
 
 /* ---- outcomes ---- */
 
+static void note_leader(struct call *c, const struct way *way)
+{
+    (void)search_lock(c->client);
+    way_leads(way);
+    search_leave(c->client);
+}
+
+static void note_no_leader(struct call *c, const struct way *way, bool is_dead_end)
+{
+    search_forget_leader(search_enter(c->client), way->target);
+    if (is_dead_end)
+        way_dead_end(way);
+    search_leave(c->client);
+}
+
 static coord_error unanswered(struct call *c, const struct unary_found *found)
 {
     struct sessionless *q = c->sessionless;
@@ -158,11 +174,10 @@ static coord_error unanswered(struct call *c, const struct unary_found *found)
         return give_up(c);
     if (found->is_superseded)
         return attempt(c);
-    if (found->way.target != NULL)
-        conn_leads_not(found->way.target);
+    note_no_leader(c, &found->way, false);
     if (found->successor != NULL && leader_search_move(&q->search, found->successor, false))
         return attempt(c);
-    bool proxied = found->way.server != NULL && found->way.server->is_proxy;
+    bool proxied = found->way.is_proxied;
     if (found->is_silent)
         leader_search_timed_out(&q->search, proxied && found->is_unseen);
     int64_t avoid_ms = found->is_silent && !proxied
@@ -171,20 +186,18 @@ static coord_error unanswered(struct call *c, const struct unary_found *found)
     return go_on(c, leader_search_lost(&q->search, now_ns(), avoid_ms));
 }
 
-static coord_error redirected(struct call *c, const struct unary_way *way, const char *address)
+static coord_error redirected(struct call *c, const struct way *way, const char *address)
 {
     const char *leader;
     bool has_next = leader_search_redirect(&c->sessionless->search, now_ns(), address,
-                                           way->server->is_proxy, &leader);
-    conn_leads_not(way->target);
+                                           way->is_proxied, &leader);
+    note_no_leader(c, way, leader[0] == '\0');
     if (!way->is_forwarded || leader[0] != '\0')
         unreached_note_leader(c->client, leader);
-    if (leader[0] == '\0')
-        route_dead_end(way);
     return go_on(c, has_next);
 }
 
-static coord_error status_answered(struct call *c, const struct unary_way *way,
+static coord_error status_answered(struct call *c, const struct way *way,
                                    const Coord__V1__Answer *a)
 {
     if (member_is_no_leader(a) != NULL)
@@ -192,7 +205,7 @@ static coord_error status_answered(struct call *c, const struct unary_way *way,
                           a->body_case == COORD__V1__ANSWER__BODY_MEMBER
                               ? status_leader_address(a->member)
                               : NULL);
-    route_leads(way);
+    note_leader(c, way);
     return is_overdue(c) ? give_up(c) : send_request(c, true);
 }
 
@@ -230,7 +243,7 @@ static coord_error answered(struct call *c, coord_error e)
     case ERR_UNAVAILABLE:
         return put_off(c, a);
     default:
-        route_leads(&found->way);
+        note_leader(c, &found->way);
         return call_take_answer(c, a, c->take);
     }
 }

@@ -165,8 +165,10 @@ static coord_error probed(struct call *c, coord_error e)
             return leader_found(c, a->member);
         if (h->confirmed && a->member->id == h->asked) /* another member may be silent */
             return a->member->leader != 0 ? COORD_OK : try_again(c);
-        struct conn *asked = conn_get(c->client, h->address);
-        conn_misled(asked, asked->channels_count);
+        struct remote *asked = remote_of(conn_get(c->client, h->address));
+        (void)search_enter(c->client);
+        remote_misled(asked, asked->number);
+        search_leave(c->client);
         next = leader_named_by(a->member);
         unreached_note_leader(c->client, next);
     }

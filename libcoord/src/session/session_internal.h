@@ -28,8 +28,8 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
+#include "libcoord/src/search/leader_search.h"
 #include "libcoord/src/session/cache.h"
-#include "libcoord/src/session/leader_search.h"
 #include "libcoord/src/session/session.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* leader_search.c - see leader_search.h. */
-#include "libcoord/src/session/leader_search.h"
+#include "libcoord/src/search/leader_search.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,0 +1,155 @@
+/* forwarder.c - which server forwards to a member, and when the member's own address is tried
+ * again.
+ *
+ * Once a forwarder has worked, later callers take it at once, and a probe tries the address now and
+ * then. A firewall may drop all packets to the members' own addresses. So a client that uses a
+ * proxy waits for these only once, and then takes the proxy for all members that have never
+ * answered. */
+#include "libcoord/src/search/inner.h"
+
+enum {
+    PROBE_MS = 1000,
+    PROBE_DOUBLINGS_MAX = 5,
+    PROBE_WAIT_MS = 2000,
+    MEMBER_WAIT_MS_MIN = 10, /* for each later attempt: a refusal names its reason */
+};
+
+/* ---- the members' own addresses ---- */
+
+bool forwarder_is_used(const struct client_search *s)
+{
+    return s->has_proxy || s->forwarder != NULL;
+}
+
+int64_t forwarder_wait_until(struct remote *member)
+{
+    struct client_search *s = member->search;
+    int64_t first_ns = s->now_ns + search_patience_ns(s, SEARCH_DIRECT_MS);
+    if (!forwarder_is_used(s))
+        return first_ns;
+    if (member->is_proxy || member == s->forwarder)
+        return NEVER_NS;
+    if (s->members_until_ns == 0)
+        s->members_until_ns = first_ns;
+    return ns_max(s->members_until_ns, s->now_ns + ms_to_ns(MEMBER_WAIT_MS_MIN));
+}
+
+void forwarder_not_needed(struct remote *r)
+{
+    if (!r->is_proxy && r != r->search->forwarder)
+        r->search->members_until_ns = 0;
+}
+
+bool forwarder_is_only_way(const struct remote *r)
+{
+    return r->is_proxy && r->search->members_until_ns != 0;
+}
+
+bool forwarder_hides(const struct remote *member)
+{
+    int64_t until_ns = member->search->members_until_ns;
+    return member->heard_ns == 0 && until_ns != 0 && until_ns <= member->search->now_ns;
+}
+
+/* ---- choosing ---- */
+
+static bool can_be_forwarded_to(const struct remote *member, enum way_kind kind)
+{
+    const struct client_search *s = member->search;
+    if (!s->has_cell || s->is_byzantine || member->is_proxy)
+        return false;
+    if (!way_seeks_leader(kind))
+        return member->member != 0;
+    return forwarder_is_used(s) || member == s->named_leader;
+}
+
+/* It stands, and a spare replaces a connection to it that is of no use. */
+static bool is_only_balancer(const struct remote *r)
+{
+    return r->search->given_count == 1 && forwarder_is_only_way(r) && r->broke_ns <= r->heard_ns;
+}
+
+/* Whoever seeks the leader goes on to other addresses, and so takes no forwarder that has just
+ * failed. */
+struct remote *forwarder_choose(struct remote *member, enum way_kind kind)
+{
+    struct client_search *s = member->search;
+    struct remote *best = NULL, *last = s->forwarder;
+    if (!can_be_forwarded_to(member, kind))
+        return NULL;
+    for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
+        if (r != member && r->heard_ns > (best != NULL ? best->heard_ns : 0) &&
+            r->heard_ns > r->forwarded_ns && !remote_failed_lately(r) && r->keeps_identity)
+            best = r;
+    if (best == NULL && last != NULL && last != member &&
+        (!way_seeks_leader(kind) || is_only_balancer(last)))
+        return last;
+    return best;
+}
+
+struct remote *forwarder_remembered(struct remote *member, enum way_kind kind)
+{
+    const struct remote *last = member->search->forwarder;
+    if (member->forwarded_ns > member->heard_ns)
+        probe_begin(member);
+    else if (member->heard_ns != 0 || last == NULL || !forwarder_is_only_way(last))
+        return member->is_mapped ? member : NULL;
+    return forwarder_choose(member, kind);
+}
+
+void forwarder_worked(struct remote *member, struct remote *forwarder)
+{
+    struct client_search *s = member->search;
+    if (member == forwarder)
+        return;
+    if (member->forwarded_ns <= member->heard_ns) {
+        member->probes_count = 0;
+        member->probe_ns = s->now_ns + ms_to_ns(PROBE_MS);
+    }
+    member->forwarded_ns = s->now_ns;
+    member->failed_ns = 0;
+    s->forwarder = forwarder;
+    (void)forwarder_wait_until(member); /* the other members are probably out of reach too */
+}
+
+/* ---- probes ---- */
+
+void probe_begin(struct remote *member)
+{
+    struct client_search *s = member->search;
+    if (s->now_ns < member->probe_ns || member->probe_until_ns != 0 || s->is_closed)
+        return;
+    member->probes_count++;
+    member->probe_ns =
+        s->now_ns + (ms_to_ns(PROBE_MS) << ns_min(member->probes_count, PROBE_DOUBLINGS_MAX));
+    member->probe_until_ns = s->now_ns + search_patience_ns(s, PROBE_WAIT_MS);
+    member->probe_connection = remote_ask(member);
+    (void)remote_begin_errand(member, ERRAND_PROBE);
+}
+
+int64_t probe_due_at(const struct remote *member)
+{
+    bool is_first = member->probes_count == 0 && member->probe_until_ns == 0;
+    return member->search->is_short_lived && is_first ? member->probe_ns : NEVER_NS;
+}
+
+void search_probe_ended(struct remote *member, bool is_answered)
+{
+    member->probe_until_ns = 0;
+    remote_end_errand(member, ERRAND_PROBE);
+    if (!is_answered)
+        return;
+    remote_heard(member, member->probe_connection);
+    forwarder_not_needed(member);
+    if (member->search->is_short_lived)
+        search_wake(member->search); /* its sessions leave the forwarder */
+}
+
+void probe_tick(struct remote *member)
+{
+    const struct client_search *s = member->search;
+    if (member->probe_until_ns == 0 || (s->now_ns < member->probe_until_ns && !s->is_closed))
+        return;
+    remote_unanswered(member, member->probe_connection);
+    search_probe_ended(member, false);
+}

@@ -1,0 +1,221 @@
+/* remote.c - the connection to one server, which all sessions and calls of the client share, and
+ * when it is replaced.
+ *
+ * A failed connection is replaced at its next use. Sessions and calls pause between attempts. */
+#include "libcoord/base/check.h"
+#include "libcoord/src/search/inner.h"
+
+/* A new connection is not given up for silence until so many times its TLS handshake has passed. */
+enum { TRUSTED_HANDSHAKES = 16, TRUSTED_MS_MAX = 60000 };
+/* A refused client costs a server at most one handshake in this time. */
+enum { REFUSAL_KEPT_MS = 1000 };
+/* A proxy's connection that missed the leader is replaced at this age: early if there is no other
+ * way to the leader. One on which sessions begin as well is kept: its streams are balanced. */
+enum { MISLED_KEPT_MS = 1000, MISLED_KEPT_MS_MIN = 10, LED_KEPT_MS = 500, ELECTION_MS = 1500 };
+
+static int64_t age_ns(const struct remote *r)
+{
+    return r->search->now_ns - r->connections[0].since_ns;
+}
+
+/* ---- using it ---- */
+
+void remote_renew(struct remote *r)
+{
+    r->number++;
+    r->connections[0].since_ns = r->search->now_ns;
+    r->asked_ns = r->led_ns = r->spares.silent_ns = 0;
+    r->is_doubted = r->is_misled = r->has_turned_away = false;
+}
+
+/* Proxies allow about 100 streams on a connection, and that of a session never ends. */
+static void ensure_connection(struct remote *r)
+{
+    struct dialled *c = &r->connections[0];
+    if (c->state == DIAL_NONE || c->state == DIAL_OVER || c->is_full || r->is_doubted) {
+        if (r->heard_ns < c->since_ns) /* a stopped server still accepts connections */
+            (void)search_order(r, SEARCH_NEXT_ADDRESS);
+        (void)search_order(r, SEARCH_DIAL);
+        *c = (struct dialled){.state = DIAL_QUEUED};
+        remote_renew(r);
+    }
+    spares_back_up(r);
+}
+
+uint32_t remote_use(struct remote *r)
+{
+    ensure_connection(r);
+    r->users_count++;
+    return r->number;
+}
+
+uint32_t remote_ask(struct remote *r)
+{
+    uint32_t connection = remote_use(r);
+    if (r->asked_ns <= r->heard_ns)
+        r->asked_ns = r->search->now_ns;
+    return connection;
+}
+
+void remote_hang_up(struct remote *r, uint32_t slot)
+{
+    if (r->connections[slot].state != DIAL_NONE)
+        search_order(r, SEARCH_HANG_UP)->slot = slot;
+    r->connections[slot] = (struct dialled){.since_ns = r->connections[slot].since_ns};
+    if (slot == 0)
+        spares_stop(r);
+}
+
+void remote_leave(struct remote *r)
+{
+    CHECK(r->users_count > 0);
+    r->users_count--;
+    if (r->search->is_closed) /* the call may have begun after search_close */
+        remote_hang_up(r, 0);
+}
+
+void remote_close_if_unused(struct remote *r)
+{
+    if (r->users_count == 0)
+        remote_hang_up(r, 0);
+}
+
+struct search_order *remote_begin_errand(struct remote *r, enum errand errand)
+{
+    struct search_order *order = search_order(r, SEARCH_BEGIN_ERRAND);
+    order->errand = errand;
+    r->errands_count++;
+    return order;
+}
+
+void remote_end_errand(struct remote *r, enum errand errand)
+{
+    search_order(r, SEARCH_END_ERRAND)->errand = errand;
+    r->errands_count--;
+    remote_leave(r);
+}
+
+void remote_begin_beats(struct remote *r)
+{
+    ensure_connection(r);
+    r->beats_heard_ns = r->search->now_ns;
+}
+
+/* ---- answers ---- */
+
+/* An old connection says nothing of the new one. */
+void remote_heard(struct remote *r, uint32_t connection)
+{
+    if (r->number == connection)
+        r->heard_ns = r->search->now_ns;
+}
+
+void remote_beats_heard(struct remote *r)
+{
+    r->heard_ns = r->beats_heard_ns = r->search->now_ns;
+}
+
+void remote_led(struct remote *r, uint32_t connection)
+{
+    if (r->number != connection)
+        return;
+    r->is_misled = false;
+    r->led_ns = r->search->now_ns;
+    r->spares.silent_ns = 0;
+}
+
+void remote_refused(struct remote *r, uint32_t connection, bool has_other_address)
+{
+    if (r->number == connection && (has_other_address || age_ns(r) >= ms_to_ns(REFUSAL_KEPT_MS)))
+        r->is_doubted = true;
+}
+
+/* During an election every server leads nowhere, and new handshakes would only delay the Attach.
+ * So a connection that has forwarded is replaced only if it fails again after that time. */
+static bool may_await_election(struct remote *r)
+{
+    if (r->dead_end_ns <= r->led_ns)
+        r->dead_end_ns = r->search->now_ns;
+    return r->forwards && r->led_ns != 0 && r->spares.silent_ns == 0 &&
+           r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS);
+}
+
+static int64_t kept_until_ns(const struct remote *r)
+{
+    int64_t kept_ms = forwarder_is_only_way(r) ? MISLED_KEPT_MS_MIN : MISLED_KEPT_MS;
+    int64_t slow_ns = ns_min(4 * r->spares.took_ns, ms_to_ns(ELECTION_MS));
+    return ns_max(r->connections[0].since_ns + ms_to_ns(kept_ms) + slow_ns,
+                  r->led_ns + ms_to_ns(LED_KEPT_MS));
+}
+
+void remote_misled(struct remote *r, uint32_t connection)
+{
+    if (r->number == connection && r->is_proxy && !may_await_election(r)) {
+        r->is_misled = true;
+        spares_want(r, kept_until_ns(r));
+    }
+}
+
+/* ---- silence ---- */
+
+/* A connection that is not ready has its own timeouts. */
+static bool stands(const struct remote *r)
+{
+    return r->connections[0].state == DIAL_READY;
+}
+
+/* A slow TLS handshake shows a lack of CPU time, and the next one would add to it. */
+static bool is_old(const struct remote *r)
+{
+    const struct dialled *c = &r->connections[0];
+    int64_t took_ns = r->search->has_tls ? c->ready_ns - c->since_ns : 0;
+    int64_t trusted_ns = ns_min(TRUSTED_HANDSHAKES * took_ns, ms_to_ns(TRUSTED_MS_MAX));
+    return age_ns(r) >= ns_max(ms_to_ns(SEARCH_TRUSTED_MS), trusted_ns);
+}
+
+/* A tunnel on the way may have lost its other side and still take all that is sent. A PING finds
+ * out, but a lease may be over by then. Mostly it is the server that is slow, and many connections
+ * would not help it. So a connection is kept while the server answers anybody, and while it is new,
+ * unless a proxy may choose a better server for the next one. */
+void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
+{
+    int64_t now_ns = r->search->now_ns;
+    if (r->number != connection)
+        return;
+    bool is_silent = r->heard_ns < since_ns;
+    if (is_silent && r->is_proxy) {
+        r->spares.silent_ns = ns_max(r->spares.silent_ns, since_ns);
+        /* A forwarder gets a moment to show that only the leader is slow. */
+        spares_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_DIRECT_MS)));
+    } else if (is_silent && stands(r) && is_old(r)) {
+        r->is_doubted = true;
+    }
+    /* The KeepAlives may end at another server than the streams that are heard. */
+    if (r->is_proxy && r->beats_heard_ns < since_ns)
+        (void)search_order(r, SEARCH_END_BEATS);
+}
+
+/* Its own deadline may have been short: what counts is how long any call has waited. */
+void remote_unanswered(struct remote *r, uint32_t connection)
+{
+    if (!stands(r))
+        r->asked_ns = 0; /* nobody was asked yet */
+    else if (r->search->now_ns - r->asked_ns >= ms_to_ns(SEARCH_SILENCE_MS))
+        remote_doubt(r, connection, r->asked_ns);
+}
+
+void remote_failed(struct remote *r)
+{
+    r->failed_ns = r->search->now_ns;
+}
+
+bool remote_failed_lately(const struct remote *r)
+{
+    return r->failed_ns > r->heard_ns &&
+           r->search->now_ns - r->failed_ns < ms_to_ns(SEARCH_AVOIDED_MS);
+}
+
+void remote_broke(struct remote *r)
+{
+    r->broke_ns = r->search->now_ns;
+}

@@ -1,0 +1,218 @@
+/* search.h - a client's search for the leader: whom it dials, waits for, uses and drops.
+ *
+ * Pure. One state machine serves all sessions and calls of a client (README.md has the rules). Each
+ * step has three parts:
+ *
+ *   1. The caller sets the time with search_begin_step, and updates the state of each connection.
+ *   2. It reports what has happened, or asks for a way, with a function of this header or of way.h.
+ *   3. It carries out `orders` in their order, and calls search_tick no later than search_wake_at.
+ *
+ * io/conn.c does that with sockets, and tests/sim/search in virtual time. */
+#ifndef LIBCOORD_SEARCH_H
+#define LIBCOORD_SEARCH_H
+
+#include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
+#include "libcoord/base/prng.h"
+#include "libcoord/base/units.h"
+
+enum {
+    SEARCH_TRUSTED_MS = 2000,  /* so long a new connection is not given up for silence */
+    SEARCH_SILENCE_MS = 1000,  /* nor one on which calls have been waiting for less */
+    SEARCH_DIRECT_MS = 250,    /* for a member's own address, before a forwarder is asked */
+    SEARCH_AVOIDED_MS = 10000, /* so long a server that gave no answer is asked last */
+    SEARCH_SPARES_MAX = 8,     /* of one server; a further one replaces the oldest */
+    /* A cell of five survives the loss of its leader and one follower, so two are asked. */
+    SEARCH_LOOKOUTS_MAX = 2,
+};
+
+enum dial_state {
+    DIAL_NONE,
+    DIAL_QUEUED, /* this process is busy with other handshakes */
+    DIAL_CONNECTING,
+    DIAL_READY,
+    DIAL_OVER, /* it has failed, or the server accepts no new stream on it */
+};
+
+/* One connection. The caller keeps all but since_ns up to date, unless the state is DIAL_NONE. */
+struct dialled {
+    enum dial_state state;
+    bool is_full; /* a further stream would have to wait; only of a proxy */
+    int64_t since_ns;
+    int64_t ready_ns; /* 0: it has never been ready */
+    int64_t heard_ns; /* when the last bytes came */
+};
+
+/* The streams that the search opens for itself. A server has at most one of each. */
+enum errand { ERRAND_LOOKOUT, ERRAND_PROBE, ERRANDS_COUNT };
+
+/* What the client knows of one address. */
+struct remote {
+    struct list link;             /* in search->remotes */
+    struct client_search *search; /* borrowed */
+    const char *address;          /* borrowed */
+    bool keeps_identity;          /* the client shows its certificate there, if it has one */
+    uint32_t member;              /* its id, or 0 */
+    bool is_given;                /* by the application */
+    bool is_listed;               /* it is given, or in the latest member list */
+    bool is_proxy;     /* it is given, and no member's address: it may be a load balancer */
+    bool is_mapped;    /* a port mapping leads from this member's address to another member */
+    int64_t heard_ns;  /* when it last sent a message */
+    int64_t failed_ns; /* when it last gave no answer */
+    int64_t broke_ns;  /* when a stream to it last ended with an error */
+
+    /* remote.c. The first connection is the one in use, and the others are spares. */
+    struct dialled connections[1 + SEARCH_SPARES_MAX];
+    uint32_t number;        /* of the first connection; it rises with each new one */
+    uint32_t users_count;   /* ways, calls and errands */
+    uint32_t errands_count; /* of these */
+    bool is_doubted;        /* the connection may be dead, so the next user gets another */
+    bool is_misled;         /* a proxy has passed the connection to a server that does not lead */
+    bool has_turned_away;   /* the server of this connection has refused a call */
+    bool forwards;          /* it has forwarded a session, so it forwards the KeepAlives too */
+    int64_t asked_ns;       /* when the first call after heard_ns began on this connection */
+    int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
+    int64_t dead_end_ns;    /* of the first remote_misled after that */
+    int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
+    uint32_t superseded;    /* the last connection that was silent while a spare was not */
+
+    struct spares { /* spares.c */
+        bool are_wanted;
+        uint32_t dialled_count; /* since they are wanted */
+        int64_t next_ns, used_ns;
+        int64_t silent_ns; /* since when somebody has waited in vain on the connection; or 0 */
+        int64_t took_ns;   /* until the last good one was ready */
+    } spares;
+
+    /* forwarder.c */
+    int64_t forwarded_ns; /* when it last answered through a forwarder */
+    int64_t probe_ns;     /* when its own address is tried again */
+    uint32_t probes_count;
+    int64_t probe_until_ns;    /* 0: no probe is under way */
+    uint32_t probe_connection; /* its number */
+};
+
+/* A stream on which a follower names the next leader. */
+struct lookout {
+    struct remote *follower; /* borrowed; NULL: there is no stream */
+    uint32_t connection;     /* its number */
+    uint64_t after_term;     /* of its request */
+    uint32_t failures_count; /* streams in a row that ended soon, and without news */
+    int64_t since_ns;        /* when the last stream began or failed */
+};
+
+struct search_order {
+    enum search_order_kind {
+        SEARCH_DIAL,    /* .slot: a new connection takes its place; old streams go on */
+        SEARCH_HANG_UP, /* .slot: the connection closes after its last stream */
+        /* .slot: this spare becomes the first connection. Unless the old one is ready, its streams
+         * end, and the server has not seen them. */
+        SEARCH_PROMOTE,
+        SEARCH_NEXT_ADDRESS, /* the next dial prefers another address of the server's name */
+        SEARCH_END_BEATS,    /* drop the stream of KeepAlives */
+        SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout has .after_term */
+        SEARCH_END_ERRAND,   /* .errand */
+        SEARCH_WAKE,         /* every session and call gets a tick soon; no .remote */
+    } kind;
+    struct remote *remote;
+    uint32_t slot;
+    enum errand errand;
+    uint64_t after_term;
+};
+
+/* The remotes are borrowed, and any pointer to one may be NULL. */
+struct client_search {
+    int64_t now_ns;
+    struct prng prng;
+    struct list remotes; /* of struct remote */
+    bool is_closed;
+    /* The caller sets these after search_init, and the rest when it has found the cell. */
+    uint32_t given_count;
+    bool has_tls, is_short_lived;
+    bool has_cell, is_byzantine;
+    uint32_t round_trip_ms; /* 0 for a nearby cell */
+
+    struct remote *leader;       /* where the next session or call asks first */
+    struct remote *named_leader; /* by the last server that does not lead */
+    int64_t named_leader_ns;
+    struct remote *forwarder; /* the last that has forwarded for this client */
+    bool has_proxy;
+    int64_t members_until_ns; /* forwarder.c; 0: no member's address has failed */
+
+    /* lookout.c */
+    uint64_t term; /* the last that is known; 0: none */
+    struct remote *term_leader;
+    struct remote *awaited;   /* by the way that began to look out last */
+    uint32_t looking_count;   /* ways */
+    int64_t looking_until_ns; /* if there are none */
+    int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
+    uint32_t turn;            /* among the listed remotes */
+    struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
+
+    /* A step adds a bounded number for each remote. The caller resets the count. */
+    struct search_order *orders; /* owned */
+    uint32_t orders_count, orders_capacity;
+};
+
+void search_init(struct client_search *s, uint64_t seed);
+void search_release(struct client_search *s);
+/* Two steps never have the same time, so times show the order of events. */
+void search_begin_step(struct client_search *s, int64_t now_ns);
+void search_tick(struct client_search *s);
+int64_t search_wake_at(const struct client_search *s);
+/* Hangs up everywhere, also after later calls. */
+void search_close(struct client_search *s);
+/* Asserts the invariants of README.md that concern only this struct. For tests. */
+void search_check(const struct client_search *s);
+
+/* The caller has set its address, keeps_identity and is_given, and zeroed the rest. */
+void search_add(struct client_search *s, struct remote *r);
+static inline struct remote *search_next(const struct client_search *s, const struct remote *after)
+{
+    struct list *at = after != NULL ? after->link.next : s->remotes.next;
+    return at != &s->remotes ? container_of(at, struct remote, link) : NULL;
+}
+/* A later member list. */
+void search_set_members(struct client_search *s, struct remote *const *members, const uint32_t *ids,
+                        uint32_t count);
+/* A server has named this leader, or none. */
+void search_note_leader(struct client_search *s, struct remote *leader);
+/* Later sessions and calls go there first. Closes the connections that nobody uses. */
+void search_set_leader(struct client_search *s, struct remote *leader);
+void search_forget_leader(struct client_search *s, const struct remote *leader);
+/* The client keeps its connection to the forwarder, as if the leader's address had failed. */
+void search_set_leader_behind(struct client_search *s, struct remote *leader,
+                              struct remote *forwarder);
+/* Each server that has refused a call gets a new connection for the next one, which a load balancer
+ * may pass to another server. With `redials` false they keep theirs. */
+void search_review_refusals(struct client_search *s, bool redials);
+
+/* The answer to a lookout. `leader` is NULL if it names none, or if the stream has ended. */
+void search_lookout_answered(struct remote *follower, uint64_t term, struct remote *leader);
+void search_probe_ended(struct remote *member, bool is_answered);
+
+/* ---- one server, for those who need no way (way.h) ---- */
+
+/* Makes the caller a user of the first connection until remote_leave, and returns its number. */
+uint32_t remote_ask(struct remote *r);
+void remote_leave(struct remote *r);
+/* A stream of KeepAlives begins. It is no user. */
+void remote_begin_beats(struct remote *r);
+void remote_beats_heard(struct remote *r);
+/* A message has come over this connection. */
+void remote_heard(struct remote *r, uint32_t connection);
+/* The caller has waited in vain on this connection since then. */
+void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns);
+/* A call has done so until its deadline. */
+void remote_unanswered(struct remote *r, uint32_t connection);
+/* It has refused the certificate. A new connection follows soon: it may have new TLS files. */
+void remote_refused(struct remote *r, uint32_t connection, bool has_other_address);
+/* The server that answered on this connection does not lead. */
+void remote_misled(struct remote *r, uint32_t connection);
+/* It gave no answer, or none in time. */
+void remote_failed(struct remote *r);
+/* It did so a moment ago, and has sent nothing since. Others are asked first. */
+bool remote_failed_lately(const struct remote *r);
+void remote_broke(struct remote *r);
+
+#endif

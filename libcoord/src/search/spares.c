@@ -1,0 +1,114 @@
+/* spares.c - further connections to a load balancer, while the present one is silent or of no use.
+ *
+ * The balancer may pass each of them to a hung member, or to none. So the present connection stays
+ * in use, and spares are dialled one after the other until a server answers on one. That one
+ * replaces it. */
+#include "libcoord/src/search/inner.h"
+
+enum {
+    SPARE_MS = 250,         /* between two, if there is no other way into the cell */
+    SPARE_MORE_MS = 40,     /* for each one so far */
+    SPARE_UNSURE_MS = 1000, /* if there may be one, and at most */
+    UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
+};
+
+/* A slow handshake shows a lack of CPU time, and further ones would add to it. */
+static int64_t interval_ns(const struct remote *r)
+{
+    int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
+    ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
+    return ns_min(ns_max(ms_to_ns(ms), r->spares.took_ns), ms_to_ns(SPARE_UNSURE_MS)) +
+           search_patience_ns(r->search, 0);
+}
+
+/* A forwarder greets each stream at once, however slow the leader is. */
+static bool is_silent(const struct remote *r)
+{
+    const struct dialled *c = &r->connections[0];
+    return r->spares.silent_ns > (r->forwards ? c->heard_ns : r->heard_ns) ||
+           c->state != DIAL_READY;
+}
+
+static bool are_still_wanted(const struct remote *r)
+{
+    return !r->search->is_closed && (r->is_misled || is_silent(r)) &&
+           (r->users_count > 0 || r->search->now_ns - r->spares.used_ns < ms_to_ns(UNUSED_MS));
+}
+
+void spares_stop(struct remote *r)
+{
+    if (!r->spares.are_wanted)
+        return;
+    for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
+        remote_hang_up(r, slot);
+    r->spares.are_wanted = false;
+    r->spares.dialled_count = 0;
+}
+
+static void promote(struct remote *r, uint32_t slot)
+{
+    struct dialled *spare = &r->connections[slot];
+    bool was_silent = is_silent(r);
+    if (was_silent)
+        r->superseded = r->number;
+    r->spares.took_ns = spare->ready_ns - spare->since_ns;
+    search_order(r, SEARCH_PROMOTE)->slot = slot;
+    r->connections[0] = *spare;
+    *spare = (struct dialled){.state = DIAL_NONE};
+    remote_renew(r);
+    spares_stop(r);
+    if (was_silent)
+        search_wake(r->search);
+}
+
+static void dial(struct remote *r)
+{
+    uint32_t slot = 1 + r->spares.dialled_count++ % SEARCH_SPARES_MAX;
+    if (r->heard_ns < r->connections[0].since_ns || r->spares.dialled_count > 1)
+        (void)search_order(r, SEARCH_NEXT_ADDRESS);
+    search_order(r, SEARCH_DIAL)->slot = slot;
+    r->connections[slot] = (struct dialled){.state = DIAL_QUEUED, .since_ns = r->search->now_ns};
+}
+
+void spares_tick(struct remote *r)
+{
+    if (!r->spares.are_wanted)
+        return;
+    if (!are_still_wanted(r)) {
+        spares_stop(r);
+        return;
+    }
+    bool is_queued = r->connections[0].state == DIAL_QUEUED;
+    for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++) {
+        is_queued |= r->connections[slot].state == DIAL_QUEUED;
+        if (r->connections[slot].state == DIAL_READY) {
+            promote(r, slot);
+            return;
+        }
+    }
+    if (r->spares.next_ns > r->search->now_ns)
+        return;
+    if (!is_queued)
+        dial(r);
+    r->spares.next_ns = r->search->now_ns + interval_ns(r);
+}
+
+void spares_want(struct remote *r, int64_t from_ns)
+{
+    struct spares *all = &r->spares;
+    if (r->connections[0].state == DIAL_NONE || r->search->is_closed)
+        return;
+    all->used_ns = r->search->now_ns;
+    if (!all->are_wanted)
+        all->next_ns = NEVER_NS;
+    all->are_wanted = true;
+    if (all->dialled_count == 0)
+        all->next_ns = ns_min(all->next_ns, from_ns);
+}
+
+void spares_back_up(struct remote *r)
+{
+    bool may_balance = r->search->has_cell ? r->is_proxy : r->search->given_count == 1;
+    if (may_balance && is_silent(r))
+        spares_want(r, r->connections[0].since_ns + interval_ns(r));
+}
