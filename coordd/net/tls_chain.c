@@ -2,6 +2,7 @@
 #include "coordd/net/tls_chain.h"
 
 #include <openssl/err.h>
+#include <openssl/provider.h>
 #include <openssl/ssl.h>
 
 #include "libcoord/base/check.h"
@@ -13,6 +14,10 @@ void tls_parsed_release(struct tls_parsed *parsed)
         buffer_release(&parsed->bytes[i]);
         X509_free(parsed->certs[i]);
     }
+    if (parsed->keyless == NULL)
+        return;
+    (void)OSSL_PROVIDER_unload(parsed->nothing);
+    OSSL_LIB_CTX_free(parsed->keyless);
 }
 
 struct buffer tls_chain_pack(const struct tls_socket *s)
@@ -37,8 +42,22 @@ size_t tls_chain_bytes(const struct tls_socket *s)
     return bytes;
 }
 
-/* Takes the first certificate from *rest. It is borrowed until the next call; NULL: malformed. */
-static X509 *take(struct tls_parsed *parsed, struct slice *rest)
+/* Takes the first certificate from *rest. To be freed; NULL: malformed. */
+static X509 *take_without_key(struct tls_parsed *parsed, struct slice *rest)
+{
+    const unsigned char *at = rest->data;
+    if (parsed->keyless == NULL) {
+        CHECK((parsed->keyless = OSSL_LIB_CTX_new()) != NULL);
+        CHECK((parsed->nothing = OSSL_PROVIDER_load(parsed->keyless, "null")) != NULL);
+    }
+    X509 *cert = (X509 *)ASN1_item_d2i_ex(NULL, &at, (long)rest->length, ASN1_ITEM_rptr(X509),
+                                          parsed->keyless, NULL);
+    *rest = slice_of(at, rest->length - (size_t)(at - rest->data));
+    return cert;
+}
+
+/* The same, with its key. */
+static X509 *take_ca(struct tls_parsed *parsed, struct slice *rest)
 {
     const unsigned char *at = rest->data;
     long length;
@@ -54,7 +73,9 @@ static X509 *take(struct tls_parsed *parsed, struct slice *rest)
         X509_free(parsed->certs[place]);
         parsed->certs[place] = d2i_X509(NULL, &der.data, (long)der.length);
     }
-    return parsed->certs[place];
+    X509 *cert = parsed->certs[place];
+    CHECK(cert == NULL || X509_up_ref(cert));
+    return cert;
 }
 
 STACK_OF(X509) * tls_chain_unpack(struct tls_parsed *parsed, struct slice packed)
@@ -62,13 +83,14 @@ STACK_OF(X509) * tls_chain_unpack(struct tls_parsed *parsed, struct slice packed
     STACK_OF(X509) *chain = sk_X509_new_null();
     CHECK(chain != NULL);
     while (packed.length > 0) {
-        X509 *cert = take(parsed, &packed);
+        X509 *cert =
+            sk_X509_num(chain) == 0 ? take_without_key(parsed, &packed) : take_ca(parsed, &packed);
         if (cert == NULL) {
             ERR_clear_error();
             sk_X509_pop_free(chain, X509_free);
             return NULL;
         }
-        CHECK(X509_add_cert(chain, cert, X509_ADD_FLAG_UP_REF));
+        CHECK(X509_add_cert(chain, cert, X509_ADD_FLAG_DEFAULT));
     }
     return chain;
 }
