@@ -145,6 +145,8 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
           "Open streams and calls that this member forwards.");
     counter(p, "coord_forwarded_streams_total", c->host.rpc.forwarded_total,
             "Streams and calls that this member has forwarded.");
+    gauge(p, "coord_standby_connections", c->host.rpc.standbys_count,
+          "Connections that clients keep to this member for the next change of leader.");
 }
 
 static void describe_state(struct page *p, const struct cell_sample *c)

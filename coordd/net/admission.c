@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -190,6 +191,30 @@ struct verdict admission_decide_forwarded(const struct admission *a,
         *ret_has_share = a->tls != NULL && !member;
     }
     return v;
+}
+
+bool admission_exceeds_part(const struct admission *a, int fd, uint32_t eighths)
+{
+    bool limited = a->counts != NULL && a->connections_max != 0;
+    return 8 * (int64_t)fd > eighths * zones().all_end ||
+           (limited && 8 * (uint64_t)a->counts->clients > (uint64_t)eighths * a->connections_max);
+}
+
+bool admission_exceeds_part_of_quota(const struct admission *a, const char *principal,
+                                     uint32_t eighths)
+{
+    uint64_t quota = a->quota == NULL ? UINT64_MAX : a->quota(a->quota_context, principal);
+    return quota <= UINT32_MAX &&
+           8 * (uint64_t)connections_of(a->counts, principal, true) > eighths * quota;
+}
+
+int admission_free_descriptor(void)
+{
+    int fd = eventfd(0, EFD_CLOEXEC);
+    if (fd < 0)
+        return admission_descriptors_end();
+    (void)close(fd);
+    return fd;
 }
 
 bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,

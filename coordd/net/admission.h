@@ -54,6 +54,15 @@ struct verdict admission_decide_forwarded(const struct admission *a,
                                           const struct connection *carrier,
                                           const STACK_OF(X509) * chain, bool *ret_has_share);
 
+/* Whether the clients use more than so many eighths of `connections_max`, or of their descriptors.
+ * All descriptors below `fd` are in use. */
+bool admission_exceeds_part(const struct admission *a, int fd, uint32_t eighths);
+/* The same for the quota of one principal. */
+bool admission_exceeds_part_of_quota(const struct admission *a, const char *principal,
+                                     uint32_t eighths);
+/* The lowest that is free; the limit if none is. */
+int admission_free_descriptor(void);
+
 /* May this connection carry the link of member `id`? */
 bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
                            char *why, size_t why_bytes);

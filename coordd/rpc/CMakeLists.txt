@@ -2,7 +2,7 @@
 add_library(coord_rpc STATIC
     args.c call.c cells.c dialling.c greeting.c health.c link.c links.c peers.c pins.c probe.c refuse.c
     round.c self_test.c server.c stream.c tls_dial.c unary.c unary_server.c
-    forward/carrier.c forward/origin.c forward/passage.c forward/target.c)
+    forward/carrier.c forward/origin.c forward/passage.c forward/standby.c forward/target.c)
 target_link_libraries(coord_rpc
     PUBLIC coord_net coord_grpc
     PRIVATE coord_proto coord_flags Threads::Threads)

@@ -168,6 +168,10 @@ struct forwarding {
     struct avl origins;             /* owned: the clients that others forward to this member */
     int64_t tend_at_ns;
     uint64_t revocations_version; /* when they were last checked */
+    /* standby.c */
+    uint32_t secure_standbys_count; /* those with TLS */
+    uint32_t reviewed_count; /* of clients' connections, when the quotas were last compared */
+    int64_t reviewed_ns, standbys_at_ns;
 };
 
 struct rpc {
@@ -278,6 +282,12 @@ void rpc_streams_receive(struct port *port);
 bool rpc_streams_tell_lagging(struct port *port);
 void rpc_streams_end_lingering(struct port *port, int64_t now_ns);
 int64_t rpc_streams_wake_at_ns(const struct port *port);
+/* Like rpc_stream_accept, for the KeepAlive stream of a standby connection. */
+void rpc_standby_accept(struct rpc *rpc, grpc_call *call, const struct connection *from);
+/* Ends those for which `must_end` holds. */
+void rpc_standbys_end(struct rpc *rpc,
+                      bool (*must_end)(const struct rpc *rpc, const struct connection *from),
+                      const char *text);
 /* Those of forwarded clients that are marked as closed. */
 void rpc_streams_end_revoked(struct port *port);
 void rpc_streams_stop(struct rpc *rpc, const char *text);

@@ -127,7 +127,7 @@ void rpc_set_founded(struct rpc *rpc);
 void rpc_flush_peers(struct rpc *rpc);
 
 struct rpc_counters {
-    uint32_t streams_count, links_count, forwarded_count; /* open now */
+    uint32_t streams_count, links_count, forwarded_count, standbys_count; /* open now */
     /* Since rpc_new. */
     uint64_t streams_opened, streams_refused, forwarded_total;
     uint64_t client_bytes_in, client_bytes_out, peer_bytes_in, peer_bytes_out;

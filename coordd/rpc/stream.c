@@ -61,9 +61,10 @@ struct stream {
     struct list linger;   /* in port->streams_linger, or alone */
     int64_t linger_until_ns;
 
-    bool told;     /* STREAM_OPENED */
-    bool greeted;  /* initial metadata sent */
-    bool answered; /* an Execute: its one message is due, even if it has no bytes */
+    bool is_standby; /* forward/standby.c */
+    bool told;       /* STREAM_OPENED */
+    bool greeted;    /* initial metadata sent */
+    bool answered;   /* an Execute: its one message is due, even if it has no bytes */
     bool writing;
     bool ending;
     bool status_sent;
@@ -125,6 +126,8 @@ static void stream_free_if_done(struct stream *s)
     rpc->port->streams[s->id & ((1u << STREAM_PLACE_BITS) - 1)] = NULL;
     rpc->port->streams_count--;
     rpc->counters.streams_count--;
+    rpc->counters.standbys_count -= s->is_standby;
+    rpc->forwarding.secure_standbys_count -= s->is_standby && s->from->kind == CONNECTION_TLS;
     admission_end_call(&rpc->calls_by_principal, s->from->principal, CALLS_STREAMS);
     if (s->from->kind == CONNECTION_FORWARDED)
         origin_release(rpc, s->from);
@@ -324,8 +327,8 @@ static void stream_on_end(struct rpc_tag *tag, bool ok)
     stream_free_if_done(s);
 }
 
-void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
-                       const struct connection *from)
+static void stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
+                          const struct connection *from, bool is_standby)
 {
     uint32_t free_count = RPC_STREAMS_MAX - rpc->port->streams_count;
     if (!admission_begin_call(&rpc->calls_by_principal, from, CALLS_STREAMS,
@@ -348,6 +351,9 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     list_init(&s->unread);
     list_init(&s->linger);
     stream_place(rpc->port, s);
+    s->is_standby = is_standby;
+    rpc->counters.standbys_count += is_standby;
+    rpc->forwarding.secure_standbys_count += is_standby && from->kind == CONNECTION_TLS;
     rpc->counters.streams_count++;
     rpc->counters.streams_opened++;
     rpc->calls_out++;
@@ -364,6 +370,17 @@ void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kin
     stream_start(s, &op, 1, &s->on_written);
     s->told = true;
     stream_emit(s, REPLICA_EVENT_STREAM_OPENED, slice_of(NULL, 0));
+}
+
+void rpc_stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
+                       const struct connection *from)
+{
+    stream_accept(rpc, call, kind, from, false);
+}
+
+void rpc_standby_accept(struct rpc *rpc, grpc_call *call, const struct connection *from)
+{
+    stream_accept(rpc, call, REPLICA_STREAM_KEEPALIVE, from, true);
 }
 
 static const char too_slow[] = RPC_TOO_SLOW_TEXT;
@@ -486,6 +503,17 @@ void rpc_streams_end_revoked(struct port *port)
         struct stream *s = port->streams[i];
         if (s != NULL && s->from->kind == CONNECTION_FORWARDED && s->from->closed)
             stream_end(s, STREAM_STATUS_UNAUTHENTICATED, RPC_REVOKED_TEXT);
+    }
+}
+
+void rpc_standbys_end(struct rpc *rpc,
+                      bool (*must_end)(const struct rpc *rpc, const struct connection *from),
+                      const char *text)
+{
+    for (uint32_t i = 0; i < rpc->port->streams_capacity; i++) {
+        struct stream *s = rpc->port->streams[i];
+        if (s != NULL && s->rpc == rpc && s->is_standby && !s->ending && must_end(rpc, s->from))
+            stream_end(s, STREAM_STATUS_RESOURCE_EXHAUSTED, text);
     }
 }
 

@@ -14,6 +14,7 @@
 enum {
     REPLY_ITEMS = 1,
     REPLY_TERM = 3,
+    REPLY_SESSIONS_COUNT = 4,
     ITEM_ANSWERED = 1,
     ITEM_EVENT = 2,
     ITEM_REDIRECT = 3,
@@ -279,8 +280,10 @@ void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1_
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
     buffer_release(&packed);
-    if (sv->link_host == NULL)
+    if (sv->link_host == NULL) {
         wire_put_varint(&s->out, REPLY_TERM, sv->leading_ballot);
+        wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, state_sessions_count(sv->state));
+    }
     touched(sv, s);
     status_tell_members(sv, s);
 }

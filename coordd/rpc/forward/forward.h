@@ -3,6 +3,7 @@
  *   target.c    chooses the member, and does what is due in each round
  *   carrier.c   the connections to other members that carry such calls
  *   passage.c   one call: copies its messages and its status, without decoding them
+ *   standby.c   clients' connections that wait for the next change of leader
  *   origin.c    the client's identity, as the forwarder writes it and the target reads it
  *
  * The second hop has methods of its own. So it is never forwarded again, and a server that would
@@ -98,6 +99,10 @@ void carriers_tend(struct rpc *rpc, int64_t now_ns);
 /* passage.c */
 void passage_start(struct passage *p);
 void passage_abort(struct passage *p, grpc_status_code status, const char *text);
+
+/* standby.c. Takes over a KeepAlive call with the metadata coord-standby. */
+void standby_accept(struct rpc *rpc, grpc_call *call, const struct connection *from);
+void standbys_tend(struct rpc *rpc, int64_t now_ns);
 
 /* origin.c */
 void origin_describe(struct greeting *g, const struct passage *p);

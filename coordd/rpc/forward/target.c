@@ -136,7 +136,11 @@ void forward_accept(struct rpc *rpc, grpc_call *call, const struct client_method
 {
     const grpc_slice *wish = metadata_value(metadata, "coord-forward");
     if (wish == NULL) {
-        rpc_stream_accept(rpc, call, method->kind, from);
+        if (method->kind == REPLICA_STREAM_KEEPALIVE &&
+            metadata_value(metadata, "coord-standby") != NULL)
+            standby_accept(rpc, call, from);
+        else
+            rpc_stream_accept(rpc, call, method->kind, from);
         return;
     }
     bool names_leader = rpc_slice_is(*wish, "leader");
@@ -199,6 +203,7 @@ void forward_serve_due(struct rpc *rpc, int64_t now_ns)
     struct forwarding *f = &rpc->forwarding;
     f->wake_at_ns = NEVER_NS;
     origins_tend(rpc, now_ns);
+    standbys_tend(rpc, now_ns);
     carriers_tend(rpc, now_ns);
     int64_t until_ns = rpc_now_ns() + ms_to_ns(RPC_SLICE_MS);
     for (struct list *at = f->due.next, *next; at != &f->due; at = next) {
