@@ -231,6 +231,7 @@ void bench_up(struct bench *b)
                                   .link = b->link,
                                   .alone = b->alone,
                                   .proxied = b->proxied,
+                                  .address = b->forwarder,
                                   .of_jury = b->of_jury});
 }
 

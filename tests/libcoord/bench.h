@@ -59,12 +59,13 @@ struct bench {
     uint64_t link, stamp;
     bool beat_inside; /* the KeepAlive of `stamp` came on the session's stream */
     uint64_t next_token;
-    bool alone;        /* on the connections that bench_up makes */
-    bool proxied;      /* likewise */
-    bool of_jury;      /* likewise */
-    bool in_order;     /* of the writes that are submitted */
-    bool always;       /* of the reads */
-    uint64_t last_seq; /* that the server tells to an Attach */
+    bool alone;            /* on the connections that bench_up makes */
+    bool proxied;          /* likewise */
+    const char *forwarder; /* of the next link, or NULL */
+    bool of_jury;          /* likewise */
+    bool in_order;         /* of the writes that are submitted */
+    bool always;           /* of the reads */
+    uint64_t last_seq;     /* that the server tells to an Attach */
     uint64_t view, term;
     bool has_lists;
     uint32_t ttl_ms; /* that it grants */

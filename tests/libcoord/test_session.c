@@ -306,10 +306,45 @@ static void test_session__a_silent_begin_goes_on_elsewhere(void)
     bench_wait_ms(b, CLIENT_SESSION_BEGIN_TIMEOUT_MS);
     CU_ASSERT_EQUAL(b->connects_count, 2);
     bench_up(b);
-    bench_wait_ms(b, 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS - 1); /* more patient now */
+    bench_wait_ms(b, CLIENT_SESSION_BEGIN_TIMEOUT_MS - 1); /* this one has not been silent yet */
     CU_ASSERT_EQUAL(b->connects_count, 2);
     bench_wait_ms(b, 1);
     CU_ASSERT_EQUAL(b->connects_count, 3);
+    bench_release(b);
+}
+
+/* The server that names it may be able to forward to it. */
+static void test_session__a_redirect_to_a_silent_leader_is_followed_with_more_patience(void)
+{
+    char leader[sizeof b->address];
+    bench_init(b);
+    bench_up(b);
+    memcpy(leader, b->address, sizeof leader);
+    bench_wait_ms(b, CLIENT_SESSION_BEGIN_TIMEOUT_MS);
+    bench_up(b);
+    bench_redirect(b, leader);
+    CU_ASSERT_STRING_EQUAL(b->address, leader);
+    bench_up(b);
+    bench_wait_ms(b, 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS - 1);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 3);
+    bench_wait_ms(b, 1);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 4);
+    bench_release(b);
+}
+
+static void test_session__a_member_is_asked_itself_when_its_forwarder_has_failed(void)
+{
+    char forwarder[sizeof b->address], member[sizeof b->address];
+    bench_init(b);
+    bench_up(b);
+    memcpy(forwarder, b->address, sizeof forwarder);
+    bench_down(b);
+    memcpy(member, b->address, sizeof member);
+    b->forwarder = forwarder;
+    bench_up(b);
+    bench_redirect(b, "");
+    CU_ASSERT_EQUAL(b->connects_count, 3);
+    CU_ASSERT_STRING_EQUAL(b->address, member);
     bench_release(b);
 }
 
@@ -489,6 +524,8 @@ int main(int argc, char **argv)
         TEST(test_session__without_a_leader_each_is_asked_once_before_a_pause),
         TEST(test_session__a_redirect_to_a_server_that_just_broke_means_a_pause),
         TEST(test_session__a_silent_begin_goes_on_elsewhere),
+        TEST(test_session__a_redirect_to_a_silent_leader_is_followed_with_more_patience),
+        TEST(test_session__a_member_is_asked_itself_when_its_forwarder_has_failed),
         TEST(test_session__events_of_an_old_link_are_nothing),
         TEST(test_session__garbage_breaks_the_link),
         TEST(test_session__a_redirect_of_the_keepalive_stream_counts_while_asked),

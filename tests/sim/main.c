@@ -12,6 +12,7 @@
 
 #include "libcoord/base/check.h"
 #include "tests/sim/byzantine/byzantine.h"
+#include "tests/sim/search/search.h"
 #include "tests/sim/series.h"
 
 enum { EXIT_USAGE = 2, SEEDS_MAX = 100000, RUNS_DEFAULT = 100, LINE_BYTES = 512 };
@@ -31,6 +32,8 @@ static const char usage[] =
     "  --seeds FILE   the seeds in FILE, one a line, each with its options; # begins a comment\n"
     "  --quiet        no progress line\n"
     "  --zookeeper    ZooKeeper clients and relays in place of the native clients\n"
+    "  --search       clients that search for the leader, and a model of the servers\n"
+    "  --clients N    with --search: a crowd of N, whose leader fails\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
@@ -43,8 +46,9 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine, cells, zookeeper;
-    int liars; /* -1: drawn */
+    bool byzantine, cells, zookeeper, search;
+    uint64_t clients; /* 0: drawn */
+    int liars;        /* -1: drawn */
     struct simulator simulator;
 };
 
@@ -86,7 +90,8 @@ static int parse(int argc, char **argv, struct options *o)
         {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
         {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
         {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
-        {"zookeeper", no_argument, NULL, 'z'},     {NULL, 0, NULL, 0},
+        {"zookeeper", no_argument, NULL, 'z'},     {"search", no_argument, NULL, 'r'},
+        {"clients", required_argument, NULL, 'C'}, {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -134,6 +139,12 @@ static int parse(int argc, char **argv, struct options *o)
         case 'z':
             o->zookeeper = true;
             break;
+        case 'r':
+            o->search = true;
+            break;
+        case 'C':
+            good = parse_number(optarg, SEARCH_CLIENTS_MAX, &o->clients) && o->clients > 0;
+            break;
         case 'l':
             good = parse_number(optarg, BYZANTINE_LIARS_MAX, &v);
             o->liars = (int)v;
@@ -157,7 +168,12 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("--cells needs --byzantine");
     if (o->zookeeper && o->byzantine)
         return complain("a Byzantine cell does not serve ZooKeeper's protocol");
+    if (o->clients != 0 && !o->search)
+        return complain("--clients needs --search");
+    if (o->search && (o->zookeeper || o->byzantine))
+        return complain("--search has its own clients and servers");
     o->simulator = o->byzantine   ? byzantine_simulator(o->liars, o->cells)
+                   : o->search    ? search_simulator((uint32_t)o->clients)
                    : o->zookeeper ? zookeeper_simulator
                                   : paxos_simulator;
     return 0;

@@ -174,7 +174,7 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
     r->search.logged[0] = '\0';
     client_learn_epoch(r->client, answer->epoch);
     (void)search_enter(r->client);
-    way_attached(&u->way, 0);
+    way_attached(&u->way, NULL);
     search_leave(r->client);
 }
 

@@ -210,7 +210,6 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     c->tls = tls;
     c->is_short_lived = (o.flags & COORD_CLIENT_SHORT_LIVED) != 0;
     c->search.has_tls = tls != NULL;
-    c->search.is_short_lived = c->is_short_lived;
     if (cell[0] != '\0')
         client_metadata_set(c, "coord-cell-name", cell);
     if (strcmp(cell, "local") != 0)

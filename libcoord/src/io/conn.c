@@ -94,6 +94,7 @@ void search_unlock(struct coord_client *client)
 struct client_search *search_enter(struct coord_client *client)
 {
     struct client_search *s = search_lock(client);
+    search_set_scarce(s, atomic_load(&engine_scarce_until_ns));
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
         struct conn *c = conn_of(r);
         for (uint32_t slot = 0; slot <= (r->spares.are_wanted ? SEARCH_SPARES_MAX : 0); slot++)
@@ -156,6 +157,8 @@ static struct conn *conn_new(struct coord_client *client, const char *text,
     (void)snprintf(c->text, sizeof c->text, "%s", text);
     c->remote.address = c->text;
     c->remote.keeps_identity = client->tls == NULL || conn_has_tls(c);
+    c->remote.may_be_local =
+        address->local.length > 0 || address->literal.as.any.sa_family == AF_UNIX;
     c->remote.is_given = is_given(client, text);
     search_add(&client->search, &c->remote);
     client->conns_count++;
@@ -326,10 +329,12 @@ void client_conns_init(struct coord_client *client)
                &client->references);
     search_init(&client->search, (uint64_t)now_ns() ^ (uintptr_t)client);
     client->search.given_count = client->given_count;
+    engine_add_client(client);
 }
 
 void client_conns_close(struct coord_client *client)
 {
+    engine_remove_client(client);
     search_close(search_enter(client));
     search_leave(client);
 }

@@ -9,6 +9,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/descriptor.h"
+#include "libcoord/src/io/io.h"
 #include "libcoord/src/io/reason.h"
 
 enum {
@@ -41,8 +42,10 @@ static int begin_connect(const struct socket_address *to)
 {
     static const int on = 1;
     int fd = descriptor_socket(to->as.any.sa_family);
+    fd = fd < 0 ? -errno : fd;
+    engine_note_socket(fd);
     if (fd < 0)
-        return -errno;
+        return fd;
     if (to->as.any.sa_family != AF_UNIX) {
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         /* The socket may get the port of a local server that is down, and must let it return. */

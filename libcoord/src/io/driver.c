@@ -152,6 +152,7 @@ static bool next(struct coord_session *s, struct client_event *ret)
         .link = s->link,
         .alone = s->alone,
         .proxied = s->link_made && s->way.is_proxied,
+        .address = s->link_made && s->way.is_by_standby ? s->way.server->address : NULL,
     };
     s->link_made = s->link_failed = false;
     return true;
@@ -206,14 +207,19 @@ static void follow(struct coord_session *s)
 {
     bool is_dead_end = s->out.named_leader != NULL && s->out.named_leader[0] == '\0' && begins(s);
     bool attaches = s->out.attached && s->stream != NULL;
-    if (!is_dead_end && !attaches && s->out.looks_out == s->way.looks_out)
+    bool is_over = s->way.has_lease && client_session_state(s->pure) >= CLIENT_SESSION_EXPIRED;
+    if (!is_dead_end && !attaches && !is_over && s->out.looks_out == s->way.looks_out)
         return;
     struct client_search *search = search_enter(s->client);
     if (is_dead_end)
         way_dead_end(&s->way);
     if (attaches)
-        way_attached(&s->way, client_session_term(s->pure));
+        way_attached(&s->way, &(struct way_lease){.term = client_session_term(s->pure),
+                                                  .sessions_count = s->out.sessions_count,
+                                                  .ttl_ms = client_session_ttl_ms(s->pure)});
     way_look_out(search, &s->way, s->out.looks_out);
+    if (is_over)
+        way_close(search, &s->way);
     search_leave(s->client);
     if (attaches)
         turn_over(s);
@@ -455,7 +461,7 @@ static void on_timer(struct timer *timer)
     if (has_link(s))
         s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
-    event.greeted = begins(s) && s->way.is_forwarded && stream_is_greeted(s->stream);
+    event.greeted = s->stream != NULL && way_is_greeted(&s->way, stream_is_greeted(s->stream));
     const struct client_search *search = search_lock(s->client);
     event.term = search->term;
     event.address = search->term != 0 ? search->term_leader->address : NULL;
@@ -614,10 +620,10 @@ bool session_abandon(struct coord_session *s)
     s->closed = true;
     witness_dismiss(s->witness);
     set_renews(s, false);
-    way_look_out(search_lock(s->client), &s->way, false);
-    search_leave(s->client);
     if (has_link(s))
         s->transport->obey(s, &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
+    way_close(search_enter(s->client), &s->way);
+    search_leave(s->client);
     pthread_mutex_lock(&s->client->mutex);
     if (s->id != 0)
         avl_remove(&s->client->by_id, &s->by_id);

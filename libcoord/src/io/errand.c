@@ -8,8 +8,10 @@ static void lookout_answered(struct conn *c, const struct stream *stream,
 {
     struct conn *leader = r != NULL && r->term != 0 ? conn_get(c->client, r->address) : NULL;
     (void)search_enter(c->client);
-    if (c->errands[ERRAND_LOOKOUT] == stream)
-        search_lookout_answered(&c->remote, r != NULL ? r->term : 0, remote_of(leader));
+    if (c->errands[ERRAND_LOOKOUT] == stream && r != NULL)
+        search_lookout_answered(&c->remote, r->term, remote_of(leader));
+    else if (c->errands[ERRAND_LOOKOUT] == stream)
+        search_lookout_ended(&c->remote);
     search_leave(c->client);
 }
 
@@ -63,8 +65,12 @@ void errand_begin(struct conn *c, const struct search_order *order)
     request.await_leader = &await;
     size_t length = protobuf_c_message_pack(
         order->errand == ERRAND_LOOKOUT ? &request.base : &unary_status_request()->base, packed);
-    struct stream *stream =
-        stream_open(c->channels[0], &calls[order->errand], c, client_metadata(c->client));
+    static const char standby[] = "coord-standby\0"
+                                  "1";
+    struct buffer metadata = client_metadata(c->client);
+    if (order->is_standby)
+        buffer_put(&metadata, standby, sizeof standby);
+    struct stream *stream = stream_open(c->channels[0], &calls[order->errand], c, metadata);
     c->errands[order->errand] = stream;
     stream_send(stream, slice_of(packed, length));
 }

@@ -87,6 +87,7 @@ void loop_turn(struct coord_client *c, bool wait);
 
 struct engine {
     uint32_t clients_count;
+    struct list clients; /* of struct coord_client, until they begin to close */
     struct poller poller;
     bool has_workers;
     struct workers workers;
@@ -95,6 +96,12 @@ struct engine {
 int engine_join(bool loop, struct engine **ret);
 /* The last one to leave waits for the threads. */
 void engine_leave(struct engine *e);
+void engine_add_client(struct coord_client *c);
+void engine_remove_client(struct coord_client *c);
+/* A new socket has got this descriptor, or a negative errno value. If the process is running out of
+ * descriptors, its clients give their standbys up, and take none until engine_scarce_until_ns. */
+void engine_note_socket(int fd);
+extern atomic_int_least64_t engine_scarce_until_ns;
 /* So often this process and those it came of did: names the process that opened a client. */
 extern atomic_uint engine_forks_count;
 
@@ -301,6 +308,7 @@ struct coord_client {
     pthread_mutex_t search_mutex;
     struct client_search search; /* its remotes are those of the client's conns */
     struct timer search_timer;
+    struct list in_engine;
     uint32_t conns_count;
     atomic_bool awaits_channels; /* the search wants a tick when one is ready */
 

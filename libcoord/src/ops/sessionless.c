@@ -87,7 +87,7 @@ static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *
 static coord_error send_request(struct call *c, bool to_known_leader)
 {
     struct sessionless *q = c->sessionless;
-    int64_t silence_ms = q->search.timeout_ms;
+    int64_t silence_ms = leader_search_timeout_ms(&q->search);
     if (q->writes)
         silence_ms = client_patience_ms(c->client);
     else if (to_known_leader)
@@ -114,7 +114,7 @@ static coord_error attempt(struct call *c)
     q->asks_status = q->writes || (r != NULL && r->member == 0 && !r->is_proxy);
     search_unlock(c->client);
     if (q->asks_status)
-        return ask_current(c, unary_status_request(), q->search.timeout_ms);
+        return ask_current(c, unary_status_request(), leader_search_timeout_ms(&q->search));
     return send_request(c, is_known_leader);
 }
 

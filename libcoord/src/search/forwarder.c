@@ -36,8 +36,12 @@ int64_t forwarder_wait_until(struct remote *member)
 
 void forwarder_not_needed(struct remote *r)
 {
-    if (!r->is_proxy && r != r->search->forwarder)
-        r->search->members_until_ns = 0;
+    struct client_search *s = r->search;
+    if (r->is_proxy || r == s->forwarder)
+        return;
+    s->members_until_ns = 0;
+    if (!s->has_proxy)
+        s->forwarder = NULL;
 }
 
 bool forwarder_is_only_way(const struct remote *r)
@@ -97,7 +101,9 @@ struct remote *forwarder_remembered(struct remote *member, enum way_kind kind)
     return forwarder_choose(member, kind);
 }
 
-void forwarder_worked(struct remote *member, struct remote *forwarder)
+/* A change of leader brings all clients with a lease here at once, so these move at random times.
+ */
+void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed)
 {
     struct client_search *s = member->search;
     if (member == forwarder)
@@ -105,9 +111,13 @@ void forwarder_worked(struct remote *member, struct remote *forwarder)
     if (member->forwarded_ns <= member->heard_ns) {
         member->probes_count = 0;
         member->probe_ns = s->now_ns + ms_to_ns(PROBE_MS);
+        if (s->sessions_count > 0)
+            member->probe_ns += standby_delay_ns(s);
     }
     member->forwarded_ns = s->now_ns;
     member->failed_ns = 0;
+    if (!was_needed)
+        return;
     s->forwarder = forwarder;
     (void)forwarder_wait_until(member); /* the other members are probably out of reach too */
 }
@@ -120,8 +130,9 @@ void probe_begin(struct remote *member)
     if (s->now_ns < member->probe_ns || member->probe_until_ns != 0 || s->is_closed)
         return;
     member->probes_count++;
-    member->probe_ns =
-        s->now_ns + (ms_to_ns(PROBE_MS) << ns_min(member->probes_count, PROBE_DOUBLINGS_MAX));
+    member->probe_ns = s->now_ns +
+                       (ms_to_ns(PROBE_MS) << ns_min(member->probes_count, PROBE_DOUBLINGS_MAX)) +
+                       standby_delay_ns(s);
     member->probe_until_ns = s->now_ns + search_patience_ns(s, PROBE_WAIT_MS);
     member->probe_connection = remote_ask(member);
     (void)remote_begin_errand(member, ERRAND_PROBE);
@@ -130,7 +141,7 @@ void probe_begin(struct remote *member)
 int64_t probe_due_at(const struct remote *member)
 {
     bool is_first = member->probes_count == 0 && member->probe_until_ns == 0;
-    return member->search->is_short_lived && is_first ? member->probe_ns : NEVER_NS;
+    return is_first ? member->probe_ns : NEVER_NS;
 }
 
 void search_probe_ended(struct remote *member, bool is_answered)
@@ -141,8 +152,7 @@ void search_probe_ended(struct remote *member, bool is_answered)
         return;
     remote_heard(member, member->probe_connection);
     forwarder_not_needed(member);
-    if (member->search->is_short_lived)
-        search_wake(member->search); /* its sessions leave the forwarder */
+    search_wake(member->search); /* the sessions leave the forwarder */
 }
 
 void probe_tick(struct remote *member)

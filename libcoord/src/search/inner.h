@@ -14,6 +14,11 @@ static inline int64_t search_patience_ns(const struct client_search *s, int64_t 
 }
 
 /* remote.c */
+/* A term is a ballot, whose low bits are its leader's id. */
+static inline bool remote_leads_term(const struct remote *r, uint64_t term)
+{
+    return r->member != 0 && r->member == (uint16_t)term;
+}
 /* Like remote_ask, for a stream whose silence says nothing of the server. */
 uint32_t remote_use(struct remote *r);
 /* The first connection has been replaced. */
@@ -38,7 +43,8 @@ void spares_stop(struct remote *r);
 struct remote *forwarder_remembered(struct remote *member, enum way_kind kind);
 /* The server that was heard last, if the member can be reached through one. */
 struct remote *forwarder_choose(struct remote *member, enum way_kind kind);
-void forwarder_worked(struct remote *member, struct remote *forwarder);
+/* `was_needed`: the member's own address has failed, or is probably out of reach. */
+void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed);
 /* The client has a proxy among its endpoints, or has needed a forwarder. */
 bool forwarder_is_used(const struct client_search *s);
 /* A wait for the member's own address begins. Returns when to ask for a forwarder. */
@@ -54,6 +60,22 @@ void probe_begin(struct remote *member);
 /* When a forwarded session has to call that, apart from its own timers. */
 int64_t probe_due_at(const struct remote *member);
 void probe_tick(struct remote *member);
+
+/* standby.c */
+/* A random time by which to put off a dial that the whole crowd makes. */
+int64_t standby_delay_ns(struct client_search *s);
+bool standby_is_in_crowd(const struct client_search *s);
+void standby_attached(struct way *w, const struct way_lease *lease);
+/* NEVER_NS: the client keeps none. */
+int64_t standby_wanted_from(const struct client_search *s);
+/* A stream to it needs no handshake, and will probably be answered. */
+bool standby_is_ready(const struct remote *r);
+/* Another member that is ready to forward a session to this one, or NULL. */
+struct remote *standby_choose(const struct remote *member);
+/* The member has had no leader for so long. Returns whether the client still stays with it. */
+bool standby_awaits_leader(struct remote *r, int64_t waited_ms);
+/* It has said so a moment ago. */
+bool standby_is_leaderless(const struct remote *r);
 
 /* lookout.c */
 void lookouts_join(struct client_search *s, struct remote *awaited);

@@ -117,7 +117,7 @@ static bool is_listed(const Coord__V1__MemberList *list, const char *address)
 
 bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list, bool proxied)
 {
-    uint32_t kept = 0, ignored;
+    uint32_t kept = 0, asked = UINT32_MAX, ignored;
     if (list->n_members == 0 || !list_version_advance(&f->members, list->epoch, list->version))
         return false;
     for (uint32_t i = 0; i < f->endpoints_count; i++) {
@@ -130,9 +130,12 @@ bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList 
         }
         if (i == f->current)
             f->current = f->turn = kept;
+        if (i == f->asked)
+            asked = kept;
         f->endpoints[kept++] = e;
     }
     f->endpoints_count = kept;
+    f->asked = asked != UINT32_MAX ? asked : f->current;
     for (size_t i = 0; i < list->n_members; i++)
         (void)endpoint_learn(f, list->members[i]->address, &ignored);
     f->listed_credit = 0;
@@ -145,13 +148,13 @@ bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList 
 static bool is_skipped(const struct leader_search *f, const struct client_endpoint *e,
                        int64_t now_ns)
 {
-    return e->avoid_until_ns > now_ns ||
+    return e->avoid_until_ns > now_ns || e->was_silent ||
            (e->unlisted && f->listed_credit > 0 && f->pauses_count < LISTED_ONLY_PAUSES);
 }
 
 static void choose(struct leader_search *f, uint32_t endpoint)
 {
-    f->current = endpoint;
+    f->current = f->asked = endpoint;
     f->tried_count++;
 }
 
@@ -173,6 +176,10 @@ static bool choose_in_turn(struct leader_search *f, int64_t now_ns)
 
 static bool choose_untried(struct leader_search *f, int64_t now_ns)
 {
+    if (f->tried_count == 0 && f->endpoints_count > 1) /* each other server is as likely next */
+        f->turn = (f->asked + f->draw % (f->endpoints_count - 1)) % f->endpoints_count;
+    else if (f->asked != f->current && f->turn == f->current) /* only its forwarder has failed */
+        f->turn = (f->turn + f->endpoints_count - 1) % f->endpoints_count;
     return f->tried_count < f->endpoints_count && choose_in_turn(f, now_ns);
 }
 
@@ -180,6 +187,8 @@ int64_t leader_search_pause(struct leader_search *f, struct prng *prng)
 {
     int64_t pause_ns = (int64_t)prng_between(prng, ms_to_ns(CLIENT_SESSION_BACKOFF_MIN_MS),
                                              ms_to_ns(f->backoff_ms));
+    for (uint32_t i = 0; i < f->endpoints_count; i++)
+        f->endpoints[i].was_silent = false;
     f->pauses_count++;
     f->tried_count = 0;
     f->redirects_count = 0;
@@ -197,20 +206,39 @@ void leader_search_resume(struct leader_search *f, int64_t now_ns)
     choose(f, f->turn);
 }
 
+void leader_search_forwarded(struct leader_search *f, const char *address)
+{
+    (void)endpoint_find(f, address, &f->asked);
+}
+
+uint32_t leader_search_timeout_ms(const struct leader_search *f)
+{
+    return f->timeout_ms << f->endpoints[f->asked].doublings_count;
+}
+
 /* ---- outcomes ---- */
 
-/* A proxy may have chosen a stopped server. Longer waits would leave few tries within the lease. */
+/* One silent server is no reason to wait longer for another. And a proxy may have chosen a stopped
+ * server: longer waits would leave few tries within the lease. */
 void leader_search_timed_out(struct leader_search *f, bool proxied)
 {
     enum { UNLUCKY_TRIES = 5 };
     f->unlucky_count = proxied ? (f->unlucky_count + 1) % UNLUCKY_TRIES : 0;
-    if (f->unlucky_count == 0 && f->timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS)
-        f->timeout_ms *= 2;
+    if (f->unlucky_count == 0 &&
+        leader_search_timeout_ms(f) < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS) {
+        if (proxied)
+            f->timeout_ms *= 2; /* every member may be behind it */
+        else
+            f->endpoints[f->asked].doublings_count++;
+    }
 }
 
 bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms)
 {
-    f->endpoints[f->current].avoid_until_ns = now_ns + ms_to_ns(avoid_ms);
+    struct client_endpoint *e = &f->endpoints[f->asked];
+    e->avoid_until_ns = now_ns + ms_to_ns(avoid_ms);
+    e->has_broken = avoid_ms <= CLIENT_SESSION_REFUSED_MS;
+    e->was_silent = !e->has_broken;
     f->listed_credit -= f->listed_credit > 0;
     return choose_untried(f, now_ns);
 }
@@ -224,7 +252,9 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
     *ret_leader = named && to != f->current ? f->endpoints[to].address : "";
     if (!named)
         return choose_untried(f, now_ns);
-    if (to == f->current || f->endpoints[to].avoid_until_ns > now_ns ||
+    /* A forwarder that names the current server has only just learned that it leads. */
+    const struct client_endpoint *e = &f->endpoints[to];
+    if (to == f->asked || (e->has_broken && e->avoid_until_ns > now_ns) ||
         f->redirects_count >= CLIENT_REDIRECTS_MAX)
         return false;
     f->redirects_count++;
@@ -241,9 +271,13 @@ bool leader_search_move(struct leader_search *f, const char *address, bool is_as
     return true;
 }
 
-void leader_search_found(struct leader_search *f, bool proxied)
+void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng)
 {
-    f->turn = f->current;
+    f->draw = (uint32_t)prng_next(prng);
+    for (uint32_t i = 0; i < f->endpoints_count; i++) {
+        f->endpoints[i].doublings_count = 0;
+        f->endpoints[i].was_silent = false;
+    }
     f->pauses_count = f->listed_credit = 0;
     note_answer(f, proxied);
     f->tried_count = f->unlucky_count = 0;

@@ -4,10 +4,11 @@
  * with it. The caller asks the current server and reports the outcome. A function that returns
  * true has chosen the next server; after false the caller pauses.
  *
- * Servers are tried in turn, each at most once before a pause, and a redirect is
- * followed unless it names one that was silent or broke a moment ago: then the
- * followers do not know yet that their leader is gone. The pause is random and
- * grows, for many clients lose one leader at the same time.
+ * Servers are tried in turn, each at most once before a pause. The turn begins at a random server,
+ * and the pause is random and grows, because many clients lose one leader at the same time. A
+ * redirect is followed unless the stream to that server broke a moment ago: then the followers do
+ * not know yet that their leader is gone. A silent server may merely be cut off from this client,
+ * so a redirect to it is followed, and way.h may go there through the server that named it.
  *
  * The leader sends the member list when it changes. It replaces the learned addresses. Given
  * addresses stay, but those outside the list are skipped while listed servers answer: a machine
@@ -21,23 +22,28 @@
 enum { CLIENT_REDIRECTS_MAX = 4 }; /* in a row; then nobody leads */
 
 struct client_endpoint {
-    char *address; /* owned */
-    bool learned;  /* from a redirect or a member list; may be forgotten */
-    bool unlisted; /* not in the latest member list: a former member, an alias or a proxy */
-    int64_t avoid_until_ns; /* it was silent, or its stream broke */
+    char *address;   /* owned */
+    bool learned;    /* from a redirect or a member list; may be forgotten */
+    bool unlisted;   /* not in the latest member list: a former member, an alias or a proxy */
+    bool has_broken; /* it is avoided because its stream broke, and not for silence */
+    bool was_silent; /* since the last pause; it is skipped until the next */
+    uint8_t doublings_count; /* of its timeout */
+    int64_t avoid_until_ns;
 };
 
 struct leader_search {
     uint32_t endpoints_count, current;
+    uint32_t asked; /* `current`, or the member that forwards to it */
     struct list_version members;
     uint32_t listed_credit;   /* failures until unlisted endpoints are tried too */
     uint32_t pauses_count;    /* since the leader was last found */
     uint32_t turn;            /* the endpoint that was tried last of itself, not for a redirect */
     uint32_t tried_count;     /* endpoints since the last pause, or since the leader was found */
     uint32_t redirects_count; /* in a row */
+    uint32_t draw;            /* random: where the turn begins when the leader is lost */
     uint32_t backoff_ms;
-    uint32_t timeout_ms;    /* for the current server to answer */
-    uint32_t unlucky_count; /* silent tries through a proxy, with this timeout_ms */
+    uint32_t timeout_ms;    /* for a server that has not been silent yet */
+    uint32_t unlucky_count; /* silent tries through a proxy, with its present timeout */
     struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
 };
 
@@ -53,11 +59,16 @@ static inline const char *leader_search_address(const struct leader_search *f)
     return f->endpoints[f->current].address;
 }
 
+/* The stream to the current server goes through the member at this address. */
+void leader_search_forwarded(struct leader_search *f, const char *address);
+/* How long the current server gets to answer. */
+uint32_t leader_search_timeout_ms(const struct leader_search *f);
+
 /* Returns the length of the pause. leader_search_resume ends it, and chooses a server. */
 int64_t leader_search_pause(struct leader_search *f, struct prng *prng);
 void leader_search_resume(struct leader_search *f, int64_t now_ns);
 
-/* The current server gave no answer within timeout_ms, which grows. leader_search_lost follows.
+/* The current server gave no answer within its timeout, which grows. leader_search_lost follows.
  * `proxied`, here and below: a load balancer may have chosen the server. */
 void leader_search_timed_out(struct leader_search *f, bool proxied);
 /* The current server is of no use, and is avoided for so long. */
@@ -70,7 +81,7 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
  * one and the caller is just asking there. */
 bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
 /* The current server leads. */
-void leader_search_found(struct leader_search *f, bool proxied);
+void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng);
 /* Replaces the learned addresses. False if the list is not later than the last one. */
 bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list,
                            bool proxied);

@@ -1,31 +1,40 @@
 /* lookout.c - a client's streams to followers, on which it learns of the next leader.
  *
- * They stand while any way looks out. All sessions of the client get the news with their next tick.
- */
+ * While any way looks out, there are up to two. A client with a lasting session always has one, and
+ * its connection is the standby (standby.c). All sessions get the news with their next tick. */
 #include "libcoord/src/search/inner.h"
 
 enum {
     LINGER_MS = 2000,  /* a client that waits again and again keeps its connection */
     SETTLED_MS = 5000, /* a stream that has stood so long ends a row of failures */
-    /* These two double with each failure but the first ones, so that old or unreachable members
-     * cost little. */
+    /* These three double with each failure but the first ones, so that old, full or unreachable
+     * members cost little. */
     CONNECT_MS = 200,
     PAUSE_MS = 10,
+    STANDBY_PAUSE_MS = 100,
     FREE_FAILURES = 1,
     DOUBLINGS_MAX = 12,
+    HANDSHAKE_MS = 4000,        /* more to connect, if a server may have a queue of handshakes */
+    FOLLOWER_WAIT_MS = 250,     /* so long a follower has had no leader when it says so */
     SECOND_LOOKOUT_SERVERS = 5, /* a smaller cell does not survive two losses */
+    /* The loss of one server sends only a part of the crowd to the followers. */
+    SPREAD_PART = 4,
 };
 
-static int64_t backed_off_ns(const struct lookout *l, int64_t wait_ns)
+static bool is_looking(const struct client_search *s)
 {
-    int64_t doublings = ns_max((int64_t)l->failures_count - FREE_FAILURES, 0);
-    return l->since_ns + (wait_ns << ns_min(doublings, DOUBLINGS_MAX));
+    return s->looking_count > 0 || s->looking_until_ns > s->now_ns;
 }
 
 static bool has_server(const struct lookout *l)
 {
     return l->follower != NULL && l->follower->number == l->connection &&
            l->follower->connections[0].ready_ns != 0;
+}
+
+static const struct lookout *other_than(const struct client_search *s, const struct lookout *l)
+{
+    return &s->lookouts[l == s->lookouts ? 1 : 0];
 }
 
 static void hang_up(struct client_search *s, struct lookout *l)
@@ -36,6 +45,13 @@ static void hang_up(struct client_search *s, struct lookout *l)
     if (l->follower != s->term_leader)
         remote_close_if_unused(l->follower);
     l->follower = NULL;
+    l->is_leaderless = false;
+}
+
+static void begin_pause(struct client_search *s, struct lookout *l)
+{
+    l->since_ns = s->now_ns;
+    l->delay_ns = standby_delay_ns(s) / SPREAD_PART;
 }
 
 static void pass_over(struct client_search *s, struct lookout *l)
@@ -43,7 +59,7 @@ static void pass_over(struct client_search *s, struct lookout *l)
     bool has_settled = has_server(l) && s->now_ns - l->since_ns >= ms_to_ns(SETTLED_MS);
     hang_up(s, l);
     l->failures_count = has_settled ? 1 : l->failures_count + 1;
-    l->since_ns = s->now_ns;
+    begin_pause(s, l);
     s->turn++;
 }
 
@@ -65,20 +81,28 @@ static struct remote *listed_at(const struct client_search *s, uint32_t index)
     return r;
 }
 
-/* A proxy's connection may end at the leader. NULL if there is no other server. */
+/* A proxy's connection may end at the leader. */
+static bool is_candidate(const struct client_search *s, const struct lookout *l,
+                         const struct remote *r)
+{
+    return r != s->term_leader && !remote_leads_term(r, s->term) && r != s->awaited &&
+           r != other_than(s, l)->follower && !r->is_proxy && !forwarder_hides(r);
+}
+
+/* Each candidate is as likely as any other, so that the standbys spread evenly. NULL: there is no
+ * other server. */
 static struct remote *choose_follower(struct client_search *s, const struct lookout *l)
 {
-    const struct lookout *other = &s->lookouts[l == s->lookouts ? 1 : 0];
     struct remote *failed = NULL;
     uint32_t count = count_listed(s);
-    if (l->follower != NULL && l->follower != s->term_leader)
-        return l->follower;
-    if (l != s->lookouts && count < SECOND_LOOKOUT_SERVERS)
-        return NULL;
+    for (uint32_t i = 0; l->failures_count <= FREE_FAILURES && i < 2 * count; i++) {
+        s->turn = (uint32_t)prng_below(&s->prng, count);
+        if (is_candidate(s, l, listed_at(s, s->turn)))
+            break;
+    }
     for (uint32_t i = 0; i < count; i++, s->turn++) {
         struct remote *r = listed_at(s, s->turn % count);
-        if (r == s->term_leader || r == s->awaited || r == other->follower || r->is_proxy ||
-            forwarder_hides(r))
+        if (!is_candidate(s, l, r))
             continue;
         if (!remote_failed_lately(r))
             return r;
@@ -88,53 +112,105 @@ static struct remote *choose_follower(struct client_search *s, const struct look
 }
 
 /* The follower is used before the old stream ends, so that the two can share a connection. */
-static void ask(struct client_search *s, struct lookout *l)
+static void ask(struct client_search *s, struct lookout *l, struct remote *follower)
 {
-    struct remote *follower = choose_follower(s, l);
-    if (follower == NULL) {
-        pass_over(s, l);
-        return;
-    }
     uint32_t connection = remote_use(follower);
-    hang_up(s, l);
+    if (l->follower != NULL)
+        remote_end_errand(l->follower, ERRAND_LOOKOUT);
+    if (l->follower == NULL || l->connection != connection)
+        l->since_ns = s->now_ns;
     l->follower = follower;
     l->connection = connection;
-    l->since_ns = s->now_ns;
     l->after_term = s->term;
-    remote_begin_errand(follower, ERRAND_LOOKOUT)->after_term = s->term;
+    l->is_standby = !is_looking(s);
+    struct search_order *order = remote_begin_errand(follower, ERRAND_LOOKOUT);
+    order->after_term = l->after_term;
+    order->is_standby = l->is_standby;
 }
 
 /* ---- time ---- */
 
+/* The first lookout stands, but its follower has had no leader for too long. */
+static bool needs_relief(const struct client_search *s)
+{
+    return s->lookouts[0].is_leaderless && standby_is_leaderless(s->lookouts[0].follower);
+}
+
+static bool is_wanted(const struct client_search *s, const struct lookout *l)
+{
+    if (s->is_closed || (!is_looking(s) && standby_wanted_from(s) > s->now_ns))
+        return false;
+    return l == s->lookouts || needs_relief(s) ||
+           (is_looking(s) && count_listed(s) >= SECOND_LOOKOUT_SERVERS);
+}
+
+static int64_t backed_off_ns(const struct lookout *l, int64_t wait_ns)
+{
+    int64_t doublings = ns_max((int64_t)l->failures_count - FREE_FAILURES, 0);
+    return l->since_ns + (wait_ns << ns_min(doublings, DOUBLINGS_MAX));
+}
+
 /* When the next follower is asked, or the present one is given up. */
 static int64_t due_ns(const struct client_search *s, const struct lookout *l)
 {
-    if (l->follower == NULL)
-        return backed_off_ns(l, ms_to_ns(PAUSE_MS));
-    return has_server(l) ? NEVER_NS : backed_off_ns(l, search_patience_ns(s, CONNECT_MS));
+    bool hurries = is_looking(s) || needs_relief(s);
+    if (has_server(l))
+        return NEVER_NS;
+    if (l->follower != NULL)
+        return backed_off_ns(l, search_patience_ns(s, CONNECT_MS)) +
+               ns_min(hurries ? s->spread_ns : NEVER_NS, ms_to_ns(HANDSHAKE_MS));
+    if (!hurries)
+        return backed_off_ns(l, ms_to_ns(STANDBY_PAUSE_MS)) + l->delay_ns;
+    bool can_wait = has_server(other_than(s, l)) && !needs_relief(s);
+    return ns_max(backed_off_ns(l, ms_to_ns(PAUSE_MS)),
+                  can_wait ? ns_max(l->since_ns, s->looking_ns) + l->delay_ns : 0);
+}
+
+static void advance(struct client_search *s, struct lookout *l)
+{
+    if (l->follower != NULL && !l->is_standby && !is_looking(s))
+        ask(s, l, l->follower); /* from now on the server may end it */
+    if (due_ns(s, l) > s->now_ns)
+        return;
+    struct remote *follower = l->follower == NULL ? choose_follower(s, l) : NULL;
+    if (follower != NULL)
+        ask(s, l, follower);
+    else
+        pass_over(s, l);
 }
 
 void lookouts_tick(struct client_search *s)
 {
-    int64_t until_ns = s->looking_count > 0 ? NEVER_NS : s->looking_until_ns;
-    bool are_wanted = !s->is_closed && until_ns > s->now_ns;
-    s->lookouts_due_ns = are_wanted ? until_ns : NEVER_NS;
-    for (struct lookout *l = s->lookouts; l < s->lookouts + SEARCH_LOOKOUTS_MAX; l++) {
-        if (!are_wanted) {
-            hang_up(s, l);
-            continue;
-        }
-        if (due_ns(s, l) <= s->now_ns && l->follower == NULL)
-            ask(s, l);
-        else if (due_ns(s, l) <= s->now_ns)
-            pass_over(s, l);
-        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, due_ns(s, l));
+    struct lookout *first = &s->lookouts[0], *second = &s->lookouts[1];
+    if (!has_server(first) && has_server(second)) {
+        const struct lookout standing = *second;
+        *second = *first;
+        *first = standing;
     }
+    s->lookouts_due_ns = NEVER_NS;
+    for (struct lookout *l = first; l <= second; l++) {
+        if (is_wanted(s, l)) {
+            advance(s, l);
+            s->lookouts_due_ns = ns_min(s->lookouts_due_ns, due_ns(s, l));
+        } else {
+            hang_up(s, l);
+        }
+    }
+    if (s->looking_count == 0 && is_looking(s))
+        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->looking_until_ns);
+    if (standby_wanted_from(s) > s->now_ns)
+        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, standby_wanted_from(s));
+    if (needs_relief(s) || (second->follower != NULL && !is_looking(s)))
+        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->now_ns + ms_to_ns(LINGER_MS));
 }
 
 void lookouts_join(struct client_search *s, struct remote *awaited)
 {
     s->awaited = awaited;
+    if (!is_looking(s)) {
+        s->looking_ns = s->now_ns;
+        s->lookouts[1].delay_ns = standby_delay_ns(s) / SPREAD_PART;
+    }
     if (s->looking_count++ == 0)
         lookouts_tick(s);
 }
@@ -142,7 +218,7 @@ void lookouts_join(struct client_search *s, struct remote *awaited)
 void lookouts_leave(struct client_search *s)
 {
     s->looking_until_ns = s->now_ns + ms_to_ns(LINGER_MS);
-    if (--s->looking_count == 0 && !s->is_closed)
+    if (--s->looking_count == 0)
         s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->looking_until_ns);
 }
 
@@ -153,8 +229,10 @@ static void set_leader(struct client_search *s, uint64_t term, struct remote *le
     s->term = term;
     s->term_leader = leader;
     s->awaited = NULL;
-    for (struct lookout *l = s->lookouts; l < s->lookouts + SEARCH_LOOKOUTS_MAX; l++)
+    for (struct lookout *l = s->lookouts; l < s->lookouts + SEARCH_LOOKOUTS_MAX; l++) {
         l->failures_count = 0;
+        l->is_leaderless = false;
+    }
 }
 
 /* An earlier term counts too: terms start again in a restored cell. */
@@ -162,27 +240,64 @@ void lookouts_attached(struct client_search *s, uint64_t term, struct remote *le
 {
     if (term != s->term && s->term != 0)
         search_wake(s);
-    if (term == s->term && s->lookouts[0].failures_count <= FREE_FAILURES)
+    if (term != s->term || (s->lookouts[0].failures_count > FREE_FAILURES && is_looking(s)))
+        set_leader(s, term, leader);
+    lookouts_tick(s);
+}
+
+static struct lookout *lookout_at(struct remote *follower)
+{
+    struct lookout *all = follower->search->lookouts;
+    return &all[all[0].follower == follower ? 0 : 1];
+}
+
+static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
+                      struct remote *leader)
+{
+    remote_heard(l->follower, l->connection);
+    l->follower->leaderless_last_ns = 0;
+    l->is_leaderless = false;
+    if (term > s->term) {
+        if (s->term_leader != NULL && s->term_leader != leader)
+            remote_failed(s->term_leader);
+        set_leader(s, term, leader);
+        search_wake(s);
+    }
+    if (l->follower != s->term_leader) {
+        ask(s, l, l->follower);
         return;
-    set_leader(s, term, leader);
-    if (s->looking_count > 0)
-        lookouts_tick(s);
+    }
+    hang_up(s, l);
+    begin_pause(s, l);
+}
+
+/* The client keeps its last connection to a follower, because that may still bring the news. */
+static void take_no_leader(struct client_search *s, struct lookout *l)
+{
+    l->is_leaderless = !standby_awaits_leader(l->follower, FOLLOWER_WAIT_MS);
+    if (l->is_leaderless)
+        remote_failed(l->follower);
+    if (l->is_leaderless && has_server(other_than(s, l)))
+        pass_over(s, l);
+    else
+        ask(s, l, l->follower);
 }
 
 void search_lookout_answered(struct remote *follower, uint64_t term, struct remote *leader)
 {
     struct client_search *s = follower->search;
-    struct lookout *l = &s->lookouts[s->lookouts[0].follower == follower ? 0 : 1];
-    if (leader == NULL || term <= l->after_term) {
+    struct lookout *l = lookout_at(follower);
+    if (leader != NULL && term > l->after_term)
+        take_news(s, l, term, leader);
+    else if (term == 0)
+        take_no_leader(s, l);
+    else
         pass_over(s, l);
-    } else {
-        if (term > s->term) {
-            if (s->term_leader != NULL && s->term_leader != leader)
-                remote_failed(s->term_leader);
-            set_leader(s, term, leader);
-            search_wake(s);
-        }
-        ask(s, l);
-    }
     lookouts_tick(s);
+}
+
+void search_lookout_ended(struct remote *follower)
+{
+    pass_over(follower->search, lookout_at(follower));
+    lookouts_tick(follower->search);
 }

@@ -121,7 +121,7 @@ void remote_led(struct remote *r, uint32_t connection)
         return;
     r->is_misled = false;
     r->led_ns = r->search->now_ns;
-    r->spares.silent_ns = 0;
+    r->spares.silent_ns = r->leaderless_last_ns = 0;
 }
 
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address)

@@ -11,7 +11,7 @@ void search_init(struct client_search *s, uint64_t seed)
     *s = (struct client_search){.lookouts_due_ns = NEVER_NS};
     list_init(&s->remotes);
     prng_init(&s->prng, seed);
-    s->turn = (uint32_t)prng_next(&s->prng); /* spreads clients over the followers */
+    search_set_crowd(s, 0);
 }
 
 void search_release(struct client_search *s)
@@ -69,6 +69,7 @@ void search_close(struct client_search *s)
 {
     s->is_closed = true;
     search_tick(s);
+    s->lookouts_due_ns = NEVER_NS;
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
         remote_hang_up(r, 0);
 }
@@ -141,7 +142,7 @@ void search_set_leader(struct client_search *s, struct remote *leader)
 void search_set_leader_behind(struct client_search *s, struct remote *leader,
                               struct remote *forwarder)
 {
-    forwarder_worked(leader, forwarder);
+    forwarder_worked(leader, forwarder, true);
     s->leader = leader;
 }
 

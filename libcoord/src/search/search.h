@@ -52,6 +52,7 @@ struct remote {
     struct client_search *search; /* borrowed */
     const char *address;          /* borrowed */
     bool keeps_identity;          /* the client shows its certificate there, if it has one */
+    bool may_be_local;            /* the client may reach it by a UNIX socket */
     uint32_t member;              /* its id, or 0 */
     bool is_given;                /* by the application */
     bool is_listed;               /* it is given, or in the latest member list */
@@ -90,6 +91,9 @@ struct remote {
     uint32_t probes_count;
     int64_t probe_until_ns;    /* 0: no probe is under way */
     uint32_t probe_connection; /* its number */
+
+    /* standby.c: the first and the last of a row of reports that it has no leader; or 0 */
+    int64_t leaderless_ns, leaderless_last_ns;
 };
 
 /* A stream on which a follower names the next leader. */
@@ -99,6 +103,9 @@ struct lookout {
     uint64_t after_term;     /* of its request */
     uint32_t failures_count; /* streams in a row that ended soon, and without news */
     int64_t since_ns;        /* when the last stream began or failed */
+    int64_t delay_ns;        /* of the next dial, if that can wait */
+    bool is_standby;         /* the follower knows that it may end the stream to make room */
+    bool is_leaderless;      /* the follower has had no leader for too long */
 };
 
 struct search_order {
@@ -110,7 +117,7 @@ struct search_order {
         SEARCH_PROMOTE,
         SEARCH_NEXT_ADDRESS, /* the next dial prefers another address of the server's name */
         SEARCH_END_BEATS,    /* drop the stream of KeepAlives */
-        SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout has .after_term */
+        SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout has the last two */
         SEARCH_END_ERRAND,   /* .errand */
         SEARCH_WAKE,         /* every session and call gets a tick soon; no .remote */
     } kind;
@@ -118,6 +125,7 @@ struct search_order {
     uint32_t slot;
     enum errand errand;
     uint64_t after_term;
+    bool is_standby;
 };
 
 /* The remotes are borrowed, and any pointer to one may be NULL. */
@@ -128,9 +136,10 @@ struct client_search {
     bool is_closed;
     /* The caller sets these after search_init, and the rest when it has found the cell. */
     uint32_t given_count;
-    bool has_tls, is_short_lived;
+    bool has_tls;
     bool has_cell, is_byzantine;
     uint32_t round_trip_ms; /* 0 for a nearby cell */
+    bool members_forward;   /* none is of a release before 0.5.0, as far as is known */
 
     struct remote *leader;       /* where the next session or call asks first */
     struct remote *named_leader; /* by the last server that does not lead */
@@ -139,12 +148,20 @@ struct client_search {
     bool has_proxy;
     int64_t members_until_ns; /* forwarder.c; 0: no member's address has failed */
 
+    /* standby.c */
+    uint32_t sessions_count; /* of this client, with a lease */
+    uint32_t ttl_ms;         /* the shortest of these leases */
+    int64_t spread_ns; /* the time in which all clients together may make one handshake each */
+    int64_t scarce_until_ns;
+    int64_t standby_ns; /* from then on its sessions count as lasting */
+
     /* lookout.c */
     uint64_t term; /* the last that is known; 0: none */
     struct remote *term_leader;
     struct remote *awaited;   /* by the way that began to look out last */
     uint32_t looking_count;   /* ways */
     int64_t looking_until_ns; /* if there are none */
+    int64_t looking_ns;       /* since when it has looked out without a break */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
     uint32_t turn;            /* among the listed remotes */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
@@ -162,10 +179,11 @@ void search_tick(struct client_search *s);
 int64_t search_wake_at(const struct client_search *s);
 /* Hangs up everywhere, also after later calls. */
 void search_close(struct client_search *s);
-/* Asserts the invariants of README.md that concern only this struct. For tests. */
+/* Asserts SR1 to SR3 of README.md. For tests. */
 void search_check(const struct client_search *s);
 
-/* The caller has set its address, keeps_identity and is_given, and zeroed the rest. */
+/* The caller has set its address, keeps_identity, may_be_local and is_given, and zeroed the rest.
+ */
 void search_add(struct client_search *s, struct remote *r);
 static inline struct remote *search_next(const struct client_search *s, const struct remote *after)
 {
@@ -175,6 +193,10 @@ static inline struct remote *search_next(const struct client_search *s, const st
 /* A later member list. */
 void search_set_members(struct client_search *s, struct remote *const *members, const uint32_t *ids,
                         uint32_t count);
+/* Until then the process has few descriptors left, and keeps no standby. */
+void search_set_scarce(struct client_search *s, int64_t until_ns);
+/* The cell has so many sessions. */
+void search_set_crowd(struct client_search *s, uint64_t sessions_count);
 /* A server has named this leader, or none. */
 void search_note_leader(struct client_search *s, struct remote *leader);
 /* Later sessions and calls go there first. Closes the connections that nobody uses. */
@@ -187,8 +209,9 @@ void search_set_leader_behind(struct client_search *s, struct remote *leader,
  * may pass to another server. With `redials` false they keep theirs. */
 void search_review_refusals(struct client_search *s, bool redials);
 
-/* The answer to a lookout. `leader` is NULL if it names none, or if the stream has ended. */
+/* The answer to a lookout. The term is 0 if the follower has no leader. `leader` may be NULL. */
 void search_lookout_answered(struct remote *follower, uint64_t term, struct remote *leader);
+void search_lookout_ended(struct remote *follower);
 void search_probe_ended(struct remote *member, bool is_answered);
 
 /* ---- one server, for those who need no way (way.h) ---- */

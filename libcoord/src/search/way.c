@@ -15,8 +15,25 @@ static void use_server(struct way *w)
         r->forwards = true;
     }
     w->connection = w->kind == WAY_SESSION ? remote_use(r) : remote_ask(r);
-    w->is_alone = r->users_count == 1;
+    w->is_alone = r->users_count == r->errands_count + 1;
     w->is_open = true;
+}
+
+static struct remote *standby_for(const struct way *w)
+{
+    return w->kind == WAY_SESSION ? standby_choose(w->target) : NULL;
+}
+
+/* NULL: the target's own address. */
+static struct remote *first_choice(struct way *w)
+{
+    if (is_direct(w))
+        return NULL;
+    struct remote *forwarder = forwarder_remembered(w->target, w->kind);
+    bool is_ready = forwarder != NULL ? forwarder->is_proxy || standby_is_ready(forwarder)
+                                      : standby_is_ready(w->target);
+    struct remote *standby = is_ready ? NULL : standby_for(w);
+    return standby != NULL ? standby : forwarder;
 }
 
 void way_begin(struct way *w, struct remote *target)
@@ -24,10 +41,12 @@ void way_begin(struct way *w, struct remote *target)
     CHECK(!w->is_open);
     bool is_bound = w->is_bound && w->target == target;
     w->target = target;
-    struct remote *forwarder = is_bound       ? w->detour
-                               : is_direct(w) ? NULL
-                                              : forwarder_remembered(target, w->kind);
+    struct remote *forwarder = is_bound ? w->detour : first_choice(w);
     w->is_bound = false;
+    w->is_by_standby = w->kind == WAY_SESSION && forwarder != NULL && forwarder != target &&
+                       !forwarder->is_proxy && target->search->members_forward &&
+                       standby_is_ready(forwarder);
+    w->is_patient = w->is_by_standby && standby_is_in_crowd(target->search);
     w->is_forwarded = forwarder != NULL;
     w->server = w->is_forwarded ? forwarder : target;
     w->member = target->member;
@@ -50,6 +69,15 @@ void way_end(struct way *w)
     if (w->is_open)
         remote_leave(w->server);
     w->is_open = false;
+}
+
+void way_close(struct client_search *s, struct way *w)
+{
+    way_look_out(s, w, false);
+    s->sessions_count -= w->has_lease;
+    if (w->has_lease && s->sessions_count == 0)
+        lookouts_tick(s);
+    w->has_lease = false;
 }
 
 struct remote *way_forwarder(struct remote *target, enum way_kind kind)
@@ -75,10 +103,12 @@ bool way_is_superseded(const struct way *w)
 static enum way_verdict stop_waiting(struct way *w, enum way_reach reach)
 {
     bool uses_forwarder = forwarder_is_used(w->target->search);
-    w->wake_ns = NEVER_NS;
-    struct remote *forwarder = reach < (uses_forwarder ? REACH_LOCAL : REACH_SOCKET)
-                                   ? forwarder_choose(w->target, w->kind)
-                                   : NULL;
+    struct remote *forwarder = reach < REACH_LOCAL ? standby_for(w) : NULL;
+    if (forwarder == NULL && reach < (uses_forwarder ? REACH_LOCAL : REACH_SOCKET))
+        forwarder = forwarder_choose(w->target, w->kind);
+    /* Another connection may become ready first. */
+    bool asks_again = w->kind == WAY_SESSION && reach < REACH_LOCAL;
+    w->wake_ns = asks_again ? w->target->search->now_ns + ms_to_ns(SEARCH_DIRECT_MS) : NEVER_NS;
     if (forwarder != NULL)
         return again_through(w, forwarder);
     bool goes_on = uses_forwarder && way_seeks_leader(w->kind) && reach != REACH_SERVER;
@@ -131,7 +161,7 @@ void way_heard(struct way *w)
 void way_answered(struct way *w)
 {
     remote_heard(w->server, w->connection);
-    forwarder_worked(w->target, w->server);
+    forwarder_worked(w->target, w->server, true);
     forwarder_not_needed(w->server);
 }
 
@@ -148,14 +178,29 @@ void way_leads(const struct way *w)
         search_set_leader(s, w->target);
 }
 
-void way_attached(struct way *w, uint64_t term)
+/* The forwarder may lead itself. And it passes a stream for a proxy on to whichever member leads.
+ */
+static struct remote *leader_behind(const struct way *w, uint64_t term)
+{
+    if (remote_leads_term(w->server, term))
+        return w->server;
+    for (struct remote *r = NULL; (r = search_next(w->target->search, r)) != NULL;)
+        if (w->is_by_standby && r->is_listed && remote_leads_term(r, term))
+            return r;
+    return w->target;
+}
+
+void way_attached(struct way *w, const struct way_lease *lease)
 {
     struct client_search *s = w->target->search;
-    if (w->server->member != 0 && w->server->member == (uint16_t)term) /* the forwarder leads */
-        w->target = w->server;
-    forwarder_worked(w->target, w->server);
+    if (lease != NULL) {
+        w->target = leader_behind(w, lease->term);
+        standby_attached(w, lease);
+    }
+    forwarder_worked(w->target, w->server, !w->is_by_standby);
     remote_led(w->server, w->connection);
-    lookouts_attached(s, term, w->target);
+    if (lease != NULL)
+        lookouts_attached(s, lease->term, w->target);
     search_set_leader(s, w->target);
     w->begins = false;
     w->wake_ns = w->server != w->target ? probe_due_at(w->target) : NEVER_NS;
@@ -166,10 +211,12 @@ void way_attached(struct way *w, uint64_t term)
 void way_dead_end(const struct way *w)
 {
     remote_misled(w->server, w->connection);
-    if (!w->is_forwarded)
-        return;
-    remote_failed(w->server);
-    w->target->forwarded_ns = 0;
+    bool may_be_standby =
+        w->kind == WAY_SESSION && !w->is_proxied && w->server->search->members_forward;
+    if (may_be_standby ? !standby_awaits_leader(w->server, 0) : w->is_forwarded)
+        remote_failed(w->server);
+    if (w->is_forwarded)
+        w->target->forwarded_ns = 0;
 }
 
 void way_turned_away(const struct way *w)
@@ -177,8 +224,12 @@ void way_turned_away(const struct way *w)
     w->server->has_turned_away |= w->server->number == w->connection;
 }
 
+/* If a standby has greeted the stream, it is the leader that is slow. A handshake would add to its
+ * load. */
 void way_silent(const struct way *w, int64_t since_ns)
 {
+    if (w->is_by_standby && w->begins && w->server->connections[0].heard_ns > since_ns)
+        return;
     remote_doubt(w->server, w->connection, since_ns);
     remote_failed(w->server);
 }

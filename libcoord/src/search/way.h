@@ -2,7 +2,8 @@
  * forwards.
  *
  * Pure, and a part of the search (search.h). A stream goes to the member's address first. If it has
- * certainly not arrived there, it goes through a forwarder. The caller opens a stream to `server`
+ * certainly not arrived there, it goes through a forwarder. A session takes a forwarder at once if
+ * that saves it a handshake. The caller opens a stream to `server`
  * after way_begin, and reports what becomes of it. Its fields may be read outside a step. */
 #ifndef LIBCOORD_WAY_H
 #define LIBCOORD_WAY_H
@@ -33,14 +34,17 @@ struct way {
     uint32_t connection;            /* of `server` */
     bool is_open;
     bool is_forwarded;
-    uint32_t member;  /* the target's id for the forwarder; 0: it has none yet, and leads */
-    bool is_proxied;  /* `server` is a proxy */
-    bool is_alone;    /* nobody else used the connection when it began */
-    bool begins;      /* no session is attached on it */
-    bool may_detour;  /* a forwarder may still take over */
-    bool looks_out;   /* counted in the search; it outlasts a stream */
-    int64_t since_ns; /* of way_begin */
-    int64_t wake_ns;  /* way_tick is due then */
+    bool is_by_standby; /* it is forwarded to save a handshake */
+    bool is_patient;    /* then: in a crowd, the standby counts as if it had greeted the stream */
+    bool has_lease;     /* its session is counted in the search; this outlasts a stream */
+    uint32_t member;    /* the target's id for the forwarder; 0: it has none yet, and leads */
+    bool is_proxied;    /* `server` is a proxy */
+    bool is_alone;      /* nobody else used the connection when it began */
+    bool begins;        /* no session is attached on it */
+    bool may_detour;    /* a forwarder may still take over */
+    bool looks_out;     /* counted in the search; it outlasts a stream */
+    int64_t since_ns;   /* of way_begin */
+    int64_t wake_ns;    /* way_tick is due then */
     /* What the next way_begin does, after WAY_AGAIN. */
     bool is_bound;
     struct remote *detour; /* then; NULL: the target's own address */
@@ -56,6 +60,8 @@ void way_begin(struct way *w, struct remote *target);
 /* The server has refused the stream unseen, and gets another. */
 void way_renew(struct way *w);
 void way_end(struct way *w);
+/* Its session is over. */
+void way_close(struct client_search *s, struct way *w);
 
 /* At wake_ns and after SEARCH_WAKE. No connection may become ready between this call and the drop
  * of the stream. */
@@ -65,6 +71,11 @@ enum way_verdict way_tick(struct way *w, enum way_reach reach);
 enum way_verdict way_declined(struct way *w, bool is_outdated);
 /* Another connection to the server has answered while this one was silent. */
 bool way_is_superseded(const struct way *w);
+/* For client_event.greeted: the forwarder lives, and the leader has yet to answer. */
+static inline bool way_is_greeted(const struct way *w, bool has_headers)
+{
+    return w->begins && w->is_forwarded && (has_headers || w->is_patient);
+}
 /* The forwarder that a new way to the target would take, or NULL. */
 struct remote *way_forwarder(struct remote *target, enum way_kind kind);
 
@@ -74,8 +85,15 @@ void way_heard(struct way *w);
 void way_answered(struct way *w);
 /* That answer was the leader's. */
 void way_leads(const struct way *w);
-/* A session is attached to the leader of this term, which is 0 if the leader names none. */
-void way_attached(struct way *w, uint64_t term);
+/* What the leader's answer to Open or Attach says. Leaders of earlier releases leave out the term
+ * or the count, which are then 0. */
+struct way_lease {
+    uint64_t term;
+    uint64_t sessions_count; /* of the cell */
+    uint32_t ttl_ms;
+};
+/* The leader has taken the stream. `lease` is NULL if that is no session's. */
+void way_attached(struct way *w, const struct way_lease *lease);
 /* The server leads nowhere: it knows no leader, or does not forward to it. */
 void way_dead_end(const struct way *w);
 /* The server has refused a call, for whatever reason. */

@@ -121,7 +121,8 @@ struct client_session_config {
 enum client_event_kind {
     CLIENT_EVENT_TIME,      /* .late_ns; what has arrived was handed over before */
     CLIENT_EVENT_LOOK,      /* only the time has changed, and input may be waiting */
-    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury */
+    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury;
+                               .address of the standby that forwards it, or NULL */
     CLIENT_EVENT_LINK_DOWN, /* .link: it ended, or could not be made; .again */
     CLIENT_EVENT_MESSAGE,   /* .link, .bytes: one SessionReply */
     CLIENT_EVENT_KEEPALIVE, /* .status, .stamp: a BeatAnswer of this session; or of a
@@ -218,12 +219,13 @@ struct client_effects {
     /* After a redirect the leader's address, or "" if there is none; else NULL. Borrowed until the
      * next step. */
     const char *named_leader;
-    const char *throttled; /* why the leader has put an Open off, or NULL; borrowed likewise */
-    uint64_t epoch;        /* from the answer to Attach; else 0 */
-    bool outdated;         /* the server was left because it is of an earlier epoch */
-    bool renews;           /* it has no link, or the answer to a KeepAlive is due */
-    bool looks_out;        /* it wants a follower to name the next leader (AwaitLeader) */
-    bool attached;         /* in this step, to the leader of client_session_term */
+    const char *throttled;   /* why the leader has put an Open off, or NULL; borrowed likewise */
+    uint64_t epoch;          /* from the answer to Attach; else 0 */
+    bool outdated;           /* the server was left because it is of an earlier epoch */
+    bool renews;             /* it has no link, or the answer to a KeepAlive is due */
+    bool looks_out;          /* it wants a follower to name the next leader (AwaitLeader) */
+    bool attached;           /* in this step, to the leader of client_session_term */
+    uint64_t sessions_count; /* then: of the cell; 0 if the leader does not say */
     const Coord__V1__MemberList *members; /* a later list, or NULL; borrowed likewise */
 };
 void client_effects_init(struct client_effects *e);

@@ -106,6 +106,8 @@ void client_link_up(struct client_session *s, const struct client_event *event)
         return;
     s->link = CLIENT_LINK_BEGINNING;
     s->proxied = event->proxied;
+    if (event->address != NULL)
+        leader_search_forwarded(&s->search, event->address);
     s->has_jury = event->of_jury;
     if (s->has_jury) /* it has only waited for its turn */
         s->link_since_ns = s->now_ns;
@@ -122,7 +124,7 @@ void client_link_up(struct client_session *s, const struct client_event *event)
 void client_link_attached(struct client_session *s)
 {
     s->link = CLIENT_LINK_ATTACHED;
-    leader_search_found(&s->search, s->proxied);
+    leader_search_found(&s->search, s->proxied, &s->prng);
     s->search.timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
                                                    CLIENT_SESSION_BEGIN_TIMEOUT_PART);
     /* An Attach that is given up still takes its place in the log, and voids the next one's. */
@@ -204,7 +206,7 @@ static int64_t silence_at(const struct client_session *s)
     if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
         return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns + ms_to_ns(s->search.timeout_ms) +
+        at = s->link_since_ns + ms_to_ns(leader_search_timeout_ms(&s->search)) +
              (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
         at = s->beat_since_ns + beat_timeout_ns(s);

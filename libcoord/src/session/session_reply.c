@@ -215,6 +215,8 @@ void client_reply(struct client_session *s, struct slice bytes)
     for (size_t i = 0; i < m->n_items; i++)
         if (!item(s, m->items[i]))
             break;
-    if (s->out->attached)
+    if (s->out->attached) {
         s->term = m->term;
+        s->out->sessions_count = m->sessions_count;
+    }
 }

@@ -72,10 +72,15 @@ def rss_kib(pid):
     return 0
 
 
-def cpu_s(folder: str) -> float:
-    """The CPU time of those servers, which the scheduler counts in nanoseconds."""
+def cpu_s_of(pids: list[int]) -> float:
+    """The CPU time of those processes, which the scheduler counts in nanoseconds."""
     # These are the clock ids that clock_getcpuclockid(3) returns on Linux.
-    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids_in(folder))
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+def cpu_s(folder: str) -> float:
+    """The same of those servers."""
+    return cpu_s_of(pids_in(folder))
 
 
 def disk_bytes(folder: str) -> int:

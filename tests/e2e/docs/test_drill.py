@@ -29,8 +29,6 @@ class Drill(hosts.Hosts):
         release.LAST.build()
         release.V0_5.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-        if cell.FULL:  # an openssl.cnf that prefers P-384 leaves two cores too little time for 300 clients' handshakes
-            self.enterContext(mock.patch.dict(os.environ, OPENSSL_CONF=os.devnull))
         super().setUp()
         self.set_up_last_release()
         self.balancers = [self.enterContext(traffic.Balanced(name, self.folder, self.environment)) for name in ("nginx", "haproxy")]

@@ -1,0 +1,127 @@
+/* standby.c - keeps a crowd of clients from making their handshakes at the same time.
+ *
+ * A handshake costs a server 2 to 7 ms, so a new leader cannot take thousands within a lease. A
+ * client with a lasting session therefore keeps a connection to a follower, its standby (lookout.c
+ * dials it). A session goes through that connection instead of waiting for a new one. Every dial
+ * that can wait is put off by a random time, which grows with the number of clients. */
+#include "libcoord/src/search/inner.h"
+
+enum {
+    LASTING_MS = 2000, /* a shorter session needs no standby */
+    SPREAD_MS_PER_CLIENT = 10,
+    SPREAD_MS_MAX = 120000,
+    CROWD_MS = 1000, /* from this spread on, a follower may be too busy to greet a stream in time */
+    ELECTION_PART = 8,        /* of the lease: the longest wait at a follower that has no leader */
+    LEADERLESS_GAP_MS = 1500, /* a later report of no leader begins a new wait */
+};
+
+/* ---- the crowd ---- */
+
+/* The other clients probably have as many sessions as this one. */
+void search_set_crowd(struct client_search *s, uint64_t sessions_count)
+{
+    uint64_t clients_count = sessions_count / (s->sessions_count != 0 ? s->sessions_count : 1);
+    uint64_t most = SPREAD_MS_MAX / SPREAD_MS_PER_CLIENT;
+    clients_count = clients_count < most ? clients_count : most;
+    s->spread_ns = ms_to_ns(SPREAD_MS_PER_CLIENT * ns_max((int64_t)clients_count, 1));
+}
+
+int64_t standby_delay_ns(struct client_search *s)
+{
+    return (int64_t)prng_below(&s->prng, (uint64_t)s->spread_ns + 1);
+}
+
+bool standby_is_in_crowd(const struct client_search *s)
+{
+    return s->spread_ns >= ms_to_ns(CROWD_MS);
+}
+
+/* ---- whether one is kept ---- */
+
+void standby_attached(struct way *w, const struct way_lease *lease)
+{
+    struct client_search *s = w->target->search;
+    bool is_first = s->sessions_count == 0;
+    s->sessions_count += !w->has_lease;
+    w->has_lease = true;
+    if (is_first || lease->ttl_ms < s->ttl_ms)
+        s->ttl_ms = lease->ttl_ms;
+    if (lease->sessions_count != 0) {
+        s->members_forward = true;
+        search_set_crowd(s, lease->sessions_count);
+    }
+    if (is_first)
+        s->standby_ns = s->now_ns + ms_to_ns(LASTING_MS) + standby_delay_ns(s);
+}
+
+void search_set_scarce(struct client_search *s, int64_t until_ns)
+{
+    if (until_ns > s->now_ns && s->scarce_until_ns <= s->now_ns)
+        s->lookouts_due_ns = s->now_ns;
+    s->scarce_until_ns = until_ns;
+}
+
+/* A UNIX socket needs no handshake. */
+int64_t standby_wanted_from(const struct client_search *s)
+{
+    bool is_useful = s->sessions_count > 0 && s->members_forward && s->term != 0 &&
+                     !s->term_leader->may_be_local;
+    return is_useful ? ns_max(s->standby_ns, s->scarce_until_ns) : NEVER_NS;
+}
+
+/* ---- using it ---- */
+
+bool standby_is_ready(const struct remote *r)
+{
+    const struct dialled *c = &r->connections[0];
+    return c->state == DIAL_READY && !r->is_doubted &&
+           (!remote_failed_lately(r) || c->ready_ns > r->failed_ns);
+}
+
+static bool has_lookout(const struct remote *r)
+{
+    return r->search->lookouts[0].follower == r || r->search->lookouts[1].follower == r;
+}
+
+/* A former leader may be about to stop, and has the whole crowd. So a lookout's follower comes
+ * first, and then the server that was heard last. */
+static bool is_better(const struct remote *a, const struct remote *b)
+{
+    if (has_lookout(a) != has_lookout(b))
+        return has_lookout(a);
+    return ns_max(a->heard_ns, a->connections[0].ready_ns) >
+           ns_max(b->heard_ns, b->connections[0].ready_ns);
+}
+
+/* A server knows a local user by its UNIX socket, and a forwarded session would be anonymous. */
+struct remote *standby_choose(const struct remote *member)
+{
+    const struct client_search *s = member->search;
+    struct remote *best = NULL;
+    if (!s->members_forward || member->may_be_local)
+        return NULL;
+    for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
+        if (r != member && r->member != 0 && r->keeps_identity && !r->may_be_local &&
+            standby_is_ready(r) && (best == NULL || is_better(r, best)))
+            best = r;
+    return best;
+}
+
+/* During an election no member has a leader, and a crowd that tried the others would delay the next
+ * leader with its handshakes. But this member may be cut off, so the wait is a part of the lease.
+ */
+bool standby_awaits_leader(struct remote *r, int64_t waited_ms)
+{
+    const struct client_search *s = r->search;
+    if (!standby_is_leaderless(r))
+        r->leaderless_ns = s->now_ns - ms_to_ns(waited_ms);
+    r->leaderless_last_ns = s->now_ns;
+    return r->connections[0].state == DIAL_READY &&
+           s->now_ns - r->leaderless_ns < ns_min(s->spread_ns, ms_to_ns(s->ttl_ms) / ELECTION_PART);
+}
+
+bool standby_is_leaderless(const struct remote *r)
+{
+    return r->leaderless_last_ns != 0 &&
+           r->search->now_ns - r->leaderless_last_ns < ms_to_ns(LEADERLESS_GAP_MS);
+}

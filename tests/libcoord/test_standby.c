@@ -1,0 +1,172 @@
+/* test_standby.c - when the search keeps a standby, and when a session goes through it. */
+#include "libcoord/src/search/way.h"
+#include "tests/support/runner.h"
+
+enum { MEMBERS = 3, LEADER = 1, TERM = 65536 + LEADER, TTL_MS = 12000, LATER_MS = 3000 };
+
+static struct client_search search;
+static struct remote remotes[1 + MEMBERS];
+static struct way way;
+static uint32_t dials_count;
+
+/* Every dial succeeds at once. */
+static void pass_ms(int64_t ms)
+{
+    int64_t until_ns = search.now_ns + ms_to_ns(ms);
+    do {
+        for (uint32_t i = 0; i < search.orders_count; i++) {
+            const struct search_order *o = &search.orders[i];
+            if (o->kind != SEARCH_DIAL)
+                continue;
+            o->remote->connections[0].state = DIAL_READY;
+            o->remote->connections[0].ready_ns = search.now_ns;
+            dials_count++;
+        }
+        search.orders_count = 0;
+        search_begin_step(&search, ns_min(search_wake_at(&search), until_ns));
+        search_tick(&search);
+        search_check(&search);
+    } while (search.now_ns < until_ns || search.orders_count > 0);
+}
+
+static void attach(uint64_t term, uint64_t sessions_count)
+{
+    pass_ms(1);
+    way_heard(&way);
+    way_attached(&way, &(struct way_lease){term, sessions_count, TTL_MS});
+}
+
+static void begin(bool is_local, uint64_t sessions_count)
+{
+    struct remote *members[MEMBERS];
+    search_release(&search);
+    search_init(&search, 1);
+    search.has_cell = true;
+    for (uint32_t id = 1; id <= MEMBERS; id++) {
+        remotes[id] = (struct remote){.keeps_identity = true, .may_be_local = is_local};
+        search_add(&search, members[id - 1] = &remotes[id]);
+    }
+    search_set_members(&search, members, (const uint32_t[]){1, 2, 3}, MEMBERS);
+    way = (struct way){.kind = WAY_SESSION};
+    dials_count = 0;
+    pass_ms(1000);
+    way_begin(&way, &remotes[LEADER]);
+    attach(TERM, sessions_count);
+}
+
+static struct remote *standby(void)
+{
+    return search.lookouts[0].follower;
+}
+
+/* The leader's stream breaks, and the follower that is not the standby succeeds it. */
+static struct remote *change_leader(void)
+{
+    struct remote *heir = &remotes[standby() == &remotes[2] ? 3 : 2];
+    way_end(&way);
+    way_begin(&way, heir);
+    return heir;
+}
+
+static void test_standby__only_a_lasting_session_has_one(void)
+{
+    begin(false, 1);
+    pass_ms(1900);
+    CU_ASSERT_EQUAL(dials_count, 1);
+    pass_ms(LATER_MS);
+    CU_ASSERT_EQUAL(dials_count, 2);
+    struct remote *follower = standby();
+    CU_ASSERT_FATAL(follower != NULL && follower != &remotes[LEADER]);
+    CU_ASSERT(search.lookouts[0].is_standby);
+    CU_ASSERT_EQUAL(search_wake_at(&search), NEVER_NS);
+    way_end(&way);
+    way_close(&search, &way);
+    CU_ASSERT(standby() == NULL && follower != NULL && follower->connections[0].state == DIAL_NONE);
+}
+
+static void test_standby__none_is_kept_if_the_members_may_not_forward(void)
+{
+    begin(false, 0);
+    pass_ms(LATER_MS);
+    CU_ASSERT_EQUAL(dials_count, 1);
+}
+
+/* A server knows it by its UNIX socket. */
+static void test_standby__a_local_user_is_not_forwarded(void)
+{
+    begin(true, 1);
+    pass_ms(LATER_MS);
+    CU_ASSERT_EQUAL(dials_count, 1);
+    CU_ASSERT_PTR_EQUAL(change_leader(), way.server);
+}
+
+static void test_standby__it_is_given_up_while_descriptors_are_scarce(void)
+{
+    begin(false, 1);
+    pass_ms(LATER_MS);
+    search_set_scarce(&search, search.now_ns + ms_to_ns(2 * LATER_MS));
+    CU_ASSERT(search_wake_at(&search) <= search.now_ns);
+    pass_ms(LATER_MS);
+    CU_ASSERT_PTR_NULL(standby());
+    pass_ms(2 * LATER_MS);
+    CU_ASSERT_PTR_NOT_NULL(standby());
+}
+
+static int64_t move_delay_ms(uint64_t sessions_count)
+{
+    begin(false, 1);
+    pass_ms(LATER_MS);
+    struct remote *heir = change_leader();
+    CU_ASSERT(way.server == standby() && way.is_alone);
+    attach(2 * 65536 + heir->member, sessions_count);
+    CU_ASSERT_EQUAL(dials_count, 2);
+    int64_t delay_ms = (way.wake_ns - search.now_ns) / NS_PER_MS;
+    pass_ms(delay_ms + 1);
+    CU_ASSERT_EQUAL(way_tick(&way, REACH_SERVER), WAY_STAYS);
+    pass_ms(1);
+    search_probe_ended(heir, true);
+    CU_ASSERT_EQUAL(way_tick(&way, REACH_SERVER), WAY_AGAIN);
+    way_end(&way);
+    way_begin(&way, heir);
+    CU_ASSERT(way.server == heir && dials_count == 3);
+    return delay_ms;
+}
+
+static void test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd(void)
+{
+    CU_ASSERT(move_delay_ms(1) <= 1010);
+    CU_ASSERT(move_delay_ms(10000) > 1010);
+    CU_ASSERT(move_delay_ms(UINT64_MAX) <= 121000);
+}
+
+static void test_standby__it_is_used_through_an_election_but_not_for_longer(void)
+{
+    begin(false, 1000);
+    pass_ms(TTL_MS + LATER_MS);
+    int64_t began_ns = search.now_ns;
+    for (change_leader(); way.server == standby() && search.now_ns - began_ns < ms_to_ns(TTL_MS);
+         change_leader()) {
+        pass_ms(250);
+        way_heard(&way);
+        pass_ms(0);
+        way_dead_end(&way);
+        remote_failed(&remotes[LEADER]);
+    }
+    CU_ASSERT(search.now_ns - began_ns >= ms_to_ns(TTL_MS / 8));
+    CU_ASSERT(search.now_ns - began_ns <= ms_to_ns(TTL_MS / 8 + 600));
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_standby__only_a_lasting_session_has_one),
+        TEST(test_standby__none_is_kept_if_the_members_may_not_forward),
+        TEST(test_standby__a_local_user_is_not_forwarded),
+        TEST(test_standby__it_is_given_up_while_descriptors_are_scarce),
+        TEST(test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd),
+        TEST(test_standby__it_is_used_through_an_election_but_not_for_longer),
+    };
+    int result = run_suite("standby", cases, sizeof cases / sizeof cases[0], argc, argv);
+    search_release(&search);
+    return result;
+}

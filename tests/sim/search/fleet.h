@@ -1,0 +1,189 @@
+/* fleet.h - one run: clients with the shipped session and search, and a model of their cell. */
+#ifndef TESTS_SIM_SEARCH_FLEET_H
+#define TESTS_SIM_SEARCH_FLEET_H
+
+#include "libcoord/src/search/way.h"
+#include "libcoord/src/session/session.h"
+#include "tests/sim/journal.h"
+#include "tests/sim/queue.h"
+
+enum {
+    MODEL_MEMBERS_MAX = 5,
+    SITES_COUNT = 3,
+    ADDRESSES_COUNT = 1 + MODEL_MEMBERS_MAX, /* the balancer's, and each member's by its id */
+    BALANCER = 0,
+    NS_PER_US = 1000,
+    MODEL_LEASE_MS = 350,
+    MODEL_TTL_MS = CLIENT_SESSION_TTL_MS_DEFAULT,
+    TO_NOBODY = -1, /* in place of a member to which a stream is forwarded */
+    TO_LEADER = 0,
+};
+
+enum fleet_tally {
+    TALLY_KILLS,
+    TALLY_SILENCES,
+    TALLY_STEP_DOWNS,
+    TALLY_CUTS,
+    TALLY_BALANCED_RUNS,
+    TALLY_HANDSHAKES,
+    TALLY_STANDBY_ATTACHES,
+    TALLY_MOVES,
+    TALLY_SPARES,
+    FLEET_TALLIES_COUNT
+};
+
+struct fleet_plan {
+    uint32_t members_count, clients_count;
+    uint32_t sites[ADDRESSES_COUNT]; /* of the members */
+    uint32_t delay_us, election_ms;
+    uint32_t handshake_us; /* of a server's CPU time, for one after the other */
+    bool has_balancer;     /* it is the clients' only endpoint */
+    bool hides_members;    /* then: a firewall drops packets to their own addresses */
+    bool is_crowd;         /* its handshakes take longer than a lease, and only the leader fails */
+    uint32_t faults_count;
+};
+
+/* A connection of a client, or a carrier between two members. It lives until the run ends. */
+struct line {
+    struct list all, queued; /* in fleet->lines, and in member->handshakes or alone */
+    struct fleet *fleet;
+    struct holder *holder;        /* NULL for a carrier */
+    struct model_member *dialler; /* of a carrier */
+    struct model_member *member;  /* NULL until it has connected */
+    uint32_t address;
+    struct dialled seen; /* by the client */
+    struct list calls;   /* that are open */
+    bool is_released;
+    bool is_stuck; /* it has lost a packet, and carries nothing more */
+};
+
+enum call_kind { CALL_SESSION, CALL_BEATS, CALL_LOOKOUT, CALL_PROBE };
+
+/* A stream. It lives until the run ends. */
+struct model_call {
+    struct list all, on_line; /* in fleet->calls, and in line->calls or alone */
+    struct list at_member;    /* in the calls of line->member, or alone */
+    struct line *line;
+    enum call_kind kind;
+    int forward;
+    uint64_t after_term;
+    bool is_standby, is_greeted;
+    bool is_over; /* for the client */
+    /* At the server. */
+    struct model_member *target; /* to which it is forwarded, or NULL */
+    struct blob *unsent;         /* owned: what waits for the connection, a carrier or a leader */
+    uint64_t term;               /* in which a leader has taken the session; or 0 */
+    int64_t held_until_ns;       /* for the lack of a leader */
+};
+
+enum member_state { MEMBER_RUNS, MEMBER_KILLED, MEMBER_SILENT };
+
+struct model_member {
+    struct fleet *fleet;
+    uint32_t id;
+    enum member_state state;
+    uint64_t term;         /* that it leads or follows; 0: it has no leader */
+    int64_t heard_ns;      /* from that leader, or as the leader from a majority */
+    int64_t busy_until_ns; /* its network thread */
+    struct list calls, handshakes;
+    bool shakes_hands;
+    uint32_t standbys_count;
+    struct line *carriers[ADDRESSES_COUNT]; /* or NULL */
+};
+
+enum holder_kind { HOLDER_IDLE, HOLDER_READS, HOLDER_WAITS, HOLDER_KINDS_COUNT };
+
+/* A client with one session. */
+struct holder {
+    struct fleet *fleet;
+    uint32_t index, site, balancer_turn;
+    enum holder_kind kind;
+    struct client_search search;
+    struct holder_server { /* what struct conn is in the library */
+        struct remote remote;
+        struct line *lines[1 + SEARCH_SPARES_MAX];
+        struct model_call *errands[ERRANDS_COUNT], *beats;
+    } servers[ADDRESSES_COUNT];
+    struct client_session *session; /* owned */
+    struct way way;
+    struct model_call *call; /* of `way`, or NULL */
+    uint64_t link, token;
+    bool link_is_new, is_alone;
+    int64_t session_wake_ns, search_wake_ns;
+    int64_t left_ns; /* since when it is not attached; 0: it is */
+    bool may_lose;   /* it has been cut off from the cell since its last renewal */
+};
+
+struct fleet {
+    struct fleet_plan plan;
+    struct prng random;
+    struct queue queue;
+    struct journal journal;
+    int64_t now_ns;
+    int64_t changed_ns; /* the last fault, repair or election */
+    uint64_t tallies[FLEET_TALLIES_COUNT], renewals_count;
+    struct list lines, calls; /* owned */
+    struct holder *holders;   /* owned */
+    struct client_effects effects;
+    struct model_member members[ADDRESSES_COUNT];
+    bool is_cut[SITES_COUNT][SITES_COUNT];
+    uint64_t term; /* the latest */
+    uint32_t heir; /* 0: none was named */
+    int64_t leaderless_ns;
+    uint64_t sessions_count;
+};
+
+extern const char *const fleet_addresses[ADDRESSES_COUNT];
+static inline uint32_t leader_of_term(uint64_t term)
+{
+    return (uint16_t)term;
+}
+
+/* run.c */
+void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object, uint64_t a,
+                 struct blob *bytes);
+void fleet_check_way(struct holder *h); /* which has just begun */
+/* The client has just attached, or lost its lease. */
+void fleet_check_attached(struct holder *h);
+void fleet_check_jeopardy(struct holder *h);
+
+/* network.c */
+bool members_are_linked(const struct model_member *a, const struct model_member *b);
+bool holder_reaches(const struct holder *h, const struct model_member *m);
+struct line *line_dial(struct holder *h, uint32_t address);
+struct line *line_dial_carrier(struct model_member *from, struct model_member *to);
+void line_release(struct line *l); /* accepts NULL */
+void line_close(struct line *l);
+struct model_call *call_open(struct line *l, enum call_kind kind, int forward);
+/* These two take `bytes` over, which may be NULL. */
+void call_send(struct model_call *c, struct blob *bytes);
+void call_reply(struct model_call *c, uint64_t term, struct blob *bytes);
+void call_greet(struct model_call *c);
+void call_end(struct model_call *c);  /* by the server */
+void call_drop(struct model_call *c); /* by the client; accepts NULL */
+void network_release(struct fleet *f);
+
+/* member.c */
+void member_accept(struct model_member *m, struct model_call *c);
+void member_receive(struct model_call *c, struct blob *bytes);
+void member_forget(struct model_call *c);
+/* Its term has changed, a carrier has connected, or time has passed. */
+void member_review(struct model_member *m);
+
+/* consensus.c */
+void consensus_tick(struct fleet *f);
+/* The member that leads with a majority, or NULL. */
+struct model_member *consensus_leader(struct fleet *f);
+void member_set_state(struct model_member *m, enum member_state state);
+void member_step_down(struct model_member *m, uint32_t heir);
+
+/* holder.c */
+void holder_init(struct fleet *f, uint32_t index);
+void holder_release(struct holder *h);
+void holder_line_is_ready(struct holder *h);
+void holder_message(struct model_call *c, uint64_t term, struct slice bytes);
+void holder_call_ended(struct model_call *c);
+/* Its session has a stream that the present leader has taken. */
+bool holder_is_served(const struct holder *h);
+
+#endif

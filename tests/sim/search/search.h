@@ -1,0 +1,12 @@
+/* search.h - coord-sim --search: clients that look for the leader. See README.md. */
+#ifndef TESTS_SIM_SEARCH_H
+#define TESTS_SIM_SEARCH_H
+
+#include "tests/sim/series.h"
+
+enum { SEARCH_CLIENTS_MAX = 100000 };
+
+/* With 0 clients, each run draws their number. */
+struct simulator search_simulator(uint32_t clients_count);
+
+#endif
