@@ -24,7 +24,8 @@ static int64_t lease_ns(const struct swarm *w)
 static bool is_quick(const struct swarm *w, int64_t part)
 {
     uint64_t slowest_us = (uint64_t)w->delay_us + w->delay_spread_us + w->commit_us +
-                          w->commit_spread_us + w->slow_log_us;
+                          w->commit_spread_us + w->slow_log_us +
+                          1000 * (uint64_t)w->region_trip_ms / 2;
     return w->wild_clocks == 0 && (int64_t)slowest_us * NS_PER_US < lease_ns(w) / part;
 }
 

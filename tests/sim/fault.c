@@ -245,6 +245,12 @@ static void jump(struct sim *s)
     c->wall_ms += (int64_t)prng_below(&s->clock_random, 2 * JUMP_MS_MAX) - JUMP_MS_MAX;
 }
 
+static void reroute(struct sim *s)
+{
+    journal_trace(&s->journal, "the routes between regions change");
+    net_reroute(&s->net);
+}
+
 /* ---- timers ---- */
 
 static fault *const faults[] = {crash,
@@ -268,7 +274,8 @@ static fault *const faults[] = {crash,
                                 operator_command,
                                 fault_outage,
                                 fault_program,
-                                slow_syncs};
+                                slow_syncs,
+                                reroute};
 enum { FAULT_KINDS = sizeof(faults) / sizeof(faults[0]) };
 
 static uint32_t mean_of(const struct swarm *w, uint32_t kind)
@@ -281,7 +288,7 @@ static uint32_t mean_of(const struct swarm *w, uint32_t kind)
         w->wall_jump_every_ms,  w->slow_every_ms,         w->rot_every_ms,
         w->sync_fail_every_ms,  w->leap_every_ms,         w->flip_every_ms,
         w->command_every_ms,    w->outage_every_ms,       w->program_every_ms,
-        w->slow_syncs_every_ms,
+        w->slow_syncs_every_ms, w->reroute_every_ms,
     };
     return means[kind];
 }

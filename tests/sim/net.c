@@ -13,6 +13,19 @@ void net_init(struct net *n, const struct swarm *swarm, struct journal *journal,
     n->swarm = swarm;
     n->journal = journal;
     prng_init(&n->random, seed);
+    net_reroute(n);
+}
+
+void net_reroute(struct net *n)
+{
+    for (uint32_t a = 0; a < n->swarm->regions; a++) {
+        for (uint32_t b = 0; b < a; b++) {
+            uint64_t trip_ms =
+                prng_between(&n->random, SWARM_REGION_TRIP_MS_MIN, n->swarm->region_trip_ms);
+            n->region_us[a][b] = (uint32_t)(trip_ms * prng_between(&n->random, 300, 700));
+            n->region_us[b][a] = (uint32_t)(trip_ms * 1000) - n->region_us[a][b];
+        }
+    }
 }
 
 void net_cut(struct net *n, uint32_t from, uint32_t to)
@@ -52,7 +65,9 @@ int64_t net_delay_between_ns(struct net *n, uint32_t from, uint32_t to)
 {
     uint32_t sites = n->swarm->sites;
     bool same_site = sites != 0 && from % sites == to % sites;
-    return net_delay_ns(n) / (same_site ? NEARER_WITHIN_A_SITE : 1);
+    uint32_t regions = n->swarm->regions;
+    int64_t far_us = regions == 0 ? 0 : n->region_us[from % regions][to % regions];
+    return net_delay_ns(n) / (same_site ? NEARER_WITHIN_A_SITE : 1) + far_us * NS_PER_US;
 }
 
 struct net_fate net_fate(struct net *n, uint32_t from, uint32_t to)

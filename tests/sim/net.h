@@ -29,18 +29,20 @@ struct net {
     struct journal *journal;   /* borrowed */
     struct prng random;
     uint32_t cuts[NET_PLACES_MAX][NET_PLACES_MAX];
-    uint64_t cut_number[NET_PLACES_MAX][NET_PLACES_MAX]; /* rises with each cut that begins */
+    uint64_t cut_number[NET_PLACES_MAX][NET_PLACES_MAX];      /* rises with each cut that begins */
+    uint32_t region_us[SWARM_REGIONS_MAX][SWARM_REGIONS_MAX]; /* one way */
     bool calm; /* healed: nothing is lost, doubled or overtaken any more */
 };
 
 void net_init(struct net *n, const struct swarm *swarm, struct journal *journal, uint64_t seed);
 void net_cut(struct net *n, uint32_t from, uint32_t to);
 void net_mend(struct net *n, uint32_t from, uint32_t to);
-void net_calm(struct net *n); /* mends all */
+void net_reroute(struct net *n); /* draws the distances between regions anew */
+void net_calm(struct net *n);    /* mends all */
 bool net_reaches(const struct net *n, uint32_t from, uint32_t to);
 /* Of one message, one way. */
 int64_t net_delay_ns(struct net *n);
-/* The same between two replicas, which may share a site. */
+/* The same between two replicas, which may share a site, or be in different regions. */
 int64_t net_delay_between_ns(struct net *n, uint32_t from, uint32_t to);
 
 /* What becomes of one message between replicas. */

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+enum { SWARM_REGIONS_MAX = 5, SWARM_REGION_TRIP_MS_MIN = 70, SWARM_REGION_TRIP_MS_MAX = 250 };
+
 struct swarm {
     /* the cell */
     uint32_t members, lease_ms, rate_ppm, log_keep_entries;
@@ -44,7 +46,10 @@ struct swarm {
     /* network */
     uint32_t width_bytes_ms;        /* of links between replicas; 0: all goes at once */
     uint32_t client_width_bytes_ms; /* of clients' streams; likewise */
-    uint32_t sites; /* 0: none. Servers of one site are much nearer to each other than delay_us */
+    uint32_t sites;   /* 0: none. Servers of one site are much nearer to each other than delay_us */
+    uint32_t regions; /* 0: none. Servers of different regions are a round trip apart, which each
+                         pair draws up to region_trip_ms, and splits unequally between its ways */
+    uint32_t region_trip_ms, reroute_every_ms;
     uint32_t delay_us, delay_spread_us, tail_ppm, tail_us;
     uint32_t loss_ppm, duplicate_ppm, reorder_ppm, reorder_us, merge_ppm;
     uint32_t silence_ms, reconnect_ms, client_silence_ms;

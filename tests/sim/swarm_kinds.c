@@ -2,6 +2,7 @@
 #include "tests/sim/swarm_kinds.h"
 
 #include "coordd/contract/cell_config.h"
+#include "coordd/paxos/paxos.h"
 
 #include "tests/sim/draw.h"
 
@@ -285,4 +286,23 @@ void swarm_slow_storage(struct swarm *s, struct prng *p)
     s->commit_spread_us = spread(p, 20, 10000);
     if (often(p, 30)) /* the cell is often idle */
         s->think_ms = between(p, 100, 300);
+}
+
+/* Servers are far apart, and their lease is at least three round trips, as the manual asks. Some
+ * runs write more in a round trip than the least window holds. */
+void swarm_regions(struct swarm *s, struct prng *p)
+{
+    s->regions = between(p, 2, SWARM_REGIONS_MAX);
+    s->region_trip_ms = between(p, SWARM_REGION_TRIP_MS_MIN, SWARM_REGION_TRIP_MS_MAX);
+    s->reroute_every_ms = maybe(p, 40, 3000, 10000);
+    uint32_t least_ms = 3 * s->region_trip_ms;
+    if ((s->lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : s->lease_ms) < least_ms)
+        s->lease_ms = least_ms;
+    if (s->slow_sync_ms != 0 && s->slow_sync_ms < 3 * s->lease_ms)
+        s->slow_sync_ms = 3 * s->lease_ms;
+    if (often(p, 25)) {
+        s->large_ppm = between(p, 100000, 500000);
+        s->large_bytes = between(p, 10000, 40000);
+        s->transfer_bytes += s->large_bytes;
+    }
 }

@@ -20,6 +20,7 @@ void swarm_transient_locks(struct swarm *s, struct prng *p);
 void swarm_witnesses(struct swarm *s, struct prng *p);
 void swarm_wide_rates(struct swarm *s, struct prng *p);
 void swarm_old_age(struct swarm *s, struct prng *p);
+void swarm_regions(struct swarm *s, struct prng *p);
 void swarm_slow_storage(struct swarm *s, struct prng *p);
 void swarm_member_changes(struct swarm *s, struct prng *p);
 
