@@ -343,14 +343,16 @@ static struct cached *cached_of(struct service *sv, struct slice path)
     return name;
 }
 
+/* A copy needs no lease of the leader. The client uses it only under its cache lease, which does,
+ * and which the next leader waits for. */
 bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists)
 {
     struct cacher *c = cacher_of(sv, s->session);
     struct cached *name;
     struct copy *copy;
 
-    if (c == NULL || c->unknown || sv->config->distrusts_clocks || !status_lease_valid(sv) ||
-        sv->handing_over || !state_session_caches(sv->state, s->session) || !is_at_rest(sv, path) ||
+    if (c == NULL || c->unknown || sv->config->distrusts_clocks || sv->handing_over ||
+        !state_session_caches(sv->state, s->session) || !is_at_rest(sv, path) ||
         (!exists && may_be_sequential(path)) || zk_covers(sv->state, path) ||
         state_follows_locks(sv->state, path))
         return false;
