@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include "coordd/main/serve.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -208,6 +209,9 @@ int serve_run(const struct serve_config *configs, uint32_t count, const struct h
         .slow_rounds.limit_ns = ms_to_ns(configs->slow_round_ms)};
     /* What core has to say about sockets is said here, in a line of our own. */
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
+    /* glibc would keep all freed small blocks apart, and merge them in one later call. After a mass
+     * delete that stalls the network thread. */
+    (void)mallopt(M_MXFAST, 0);
     raise_file_limit();
     sigset_t signals = stop_signals();
     CHECK(pthread_sigmask(SIG_BLOCK, &signals, NULL) == 0);

@@ -246,11 +246,24 @@ bool checkpoint_judge_space(struct snapshots *s)
     return true;
 }
 
+/* What the last checkpoint has left behind. False if some of it remains for the next round. */
+static bool tidy(struct snapshots *s)
+{
+    if (state_is_tidy(s->state))
+        return true;
+    budget_next_turn(s->budget);
+    while (!state_is_tidy(s->state) && budget_left(s->budget))
+        budget_spend(s->budget, state_tidy(s->state) * RECORD_WORK);
+    return state_is_tidy(s->state);
+}
+
 bool checkpoint_step(struct snapshots *s, bool has_state)
 {
     struct checkpointer *c = &s->checkpoint;
     size_t left;
 
+    if (!tidy(s))
+        return false;
     if (is_due(s, has_state))
         begin(s);
     if (c->phase != CHECKPOINT_WRITING || s->transfers.in.phase != TRANSFER_NONE)

@@ -24,7 +24,6 @@ AVL_BY_SLICE(compare_removed, struct ledger_removed, by_key, element->key)
 static void free_removed(struct avl *of, struct ledger_removed *removed)
 {
     avl_remove(of, &removed->by_key);
-    free((void *)removed->key.data);
     free(removed);
 }
 
@@ -35,31 +34,52 @@ static void forget_gone(struct ledger *l)
     l->gone_count = l->gone_handed = 0;
 }
 
-static void free_all_removed(struct avl *of)
+/* Hangs what was discarded earlier below the tree's first key. */
+static void discard(struct ledger *l, struct avl *tree)
 {
-    struct avl_node *first;
-    while ((first = avl_first(of)) != NULL)
-        free_removed(of, container_of(first, struct ledger_removed, by_key));
+    if (tree->count == 0)
+        return;
+    avl_first(tree)->left = l->discarded;
+    l->discarded = tree->root;
+    *tree = (struct avl)AVL_INIT;
+}
+
+/* Rotates the top until it has no left child. Each key is rotated up once at most. */
+static void free_discarded(struct ledger *l, size_t steps)
+{
+    for (; steps > 0 && l->discarded != NULL; steps--) {
+        struct avl_node *top = l->discarded, *left = top->left;
+        if (left != NULL) {
+            top->left = left->right;
+            left->right = top;
+            l->discarded = left;
+        } else {
+            l->discarded = top->right;
+            free(container_of(top, struct ledger_removed, by_key));
+        }
+    }
 }
 
 /* What is in its list does not count any more; the records need not be told (unhand). */
 static void forget_handed(struct ledger *l)
 {
-    l->keeps = false;
+    l->keeps = l->returning = false;
     l->handed.count = 0;
-    free_all_removed(&l->handed_removed);
+    discard(l, &l->handed_removed);
+    free_discarded(l, LEDGER_TIDY_ITEMS);
 }
 
 void ledger_forget_removed(struct ledger *l)
 {
     forget_gone(l);
+    discard(l, &l->removed);
     forget_handed(l);
-    free_all_removed(&l->removed);
 }
 
 void ledger_release(struct ledger *l)
 {
     ledger_forget_removed(l);
+    free_discarded(l, SIZE_MAX);
     root_free(l->root);
     free(l->touched.list);
     free(l->lasting.list);
@@ -173,10 +193,9 @@ static bool goes_for_ever(const struct record *r)
 
 static void note_removed(struct ledger *l, struct slice key)
 {
-    struct ledger_removed *removed = check_malloc(sizeof *removed);
-    uint8_t *copy = check_malloc(key.length);
-    memcpy(copy, key.data, key.length);
-    removed->key = slice_of(copy, key.length);
+    struct ledger_removed *removed = check_malloc(sizeof *removed + key.length);
+    memcpy(removed->bytes, key.data, key.length);
+    removed->key = slice_of(removed->bytes, key.length);
     CHECK(avl_insert(&l->removed, &removed->by_key, &removed->key, compare_removed) == NULL);
 }
 
@@ -300,6 +319,7 @@ static void clean_list(struct ledger_list *list)
 
 void ledger_clean(struct ledger *l)
 {
+    CHECK(!l->returning);
     clean_list(&l->lasting);
     clean_list(&l->fleeting);
     ledger_forget_removed(l);
@@ -316,7 +336,8 @@ struct slice ledger_gone_left(const struct ledger *l)
 
 size_t ledger_changes_count(const struct ledger *l)
 {
-    return (size_t)l->lasting.count + l->fleeting.count + l->removed.count + l->gone_count;
+    size_t returning = l->returning ? l->handed.count + l->handed_removed.count : 0;
+    return returning + l->lasting.count + l->fleeting.count + l->removed.count + l->gone_count;
 }
 
 static size_t take_gone(struct ledger *l, ledger_take *take, void *context)
@@ -382,7 +403,7 @@ void ledger_take_changes(struct state *s, size_t bytes, ledger_take *take, void 
     struct ledger *l = &s->ledger;
     struct buffer value = BUFFER_INIT;
     size_t taken = 0;
-    CHECK(l->touched.count == 0);
+    CHECK(l->touched.count == 0 && !l->returning);
     /* What was removed first: a key that comes back is put later than it is removed. */
     while (l->gone_count > 0 && taken < bytes)
         taken += take_gone(l, take, context);
@@ -406,8 +427,38 @@ static void drop_gone(struct ledger *l)
     l->gone_handed = 0;
 }
 
+/* Of a checkpoint that was lost. */
+static void return_handed(struct ledger *l, size_t most)
+{
+    if (!l->returning)
+        return;
+    for (; most > 0 && l->handed.count > 0; most--)
+        make_dirty(l, l->handed.list[l->handed.count - 1]);
+    for (; most > 0 && l->handed_removed.count > 0; most--) {
+        struct avl_node *first = avl_first(&l->handed_removed);
+        struct ledger_removed *removed = container_of(first, struct ledger_removed, by_key);
+        avl_remove(&l->handed_removed, first);
+        CHECK(avl_insert(&l->removed, first, &removed->key, compare_removed) == NULL);
+    }
+    l->returning = l->handed.count + l->handed_removed.count > 0;
+}
+
+bool ledger_is_tidy(const struct ledger *l)
+{
+    return !l->returning && l->discarded == NULL;
+}
+
+void ledger_tidy(struct ledger *l)
+{
+    if (l->returning)
+        return_handed(l, LEDGER_TIDY_ITEMS);
+    else
+        free_discarded(l, LEDGER_TIDY_ITEMS);
+}
+
 void ledger_begin(struct ledger *l, bool keeps)
 {
+    return_handed(l, SIZE_MAX);
     forget_handed(l);
     drop_gone(l);
     l->keeps = keeps;
@@ -420,17 +471,11 @@ void ledger_saved(struct ledger *l)
 
 bool ledger_lost(struct ledger *l)
 {
-    struct avl_node *first;
     if (!l->keeps)
         return false;
     l->keeps = false;
-    while (l->handed.count > 0)
-        make_dirty(l, l->handed.list[l->handed.count - 1]);
-    while ((first = avl_first(&l->handed_removed)) != NULL) {
-        struct ledger_removed *removed = container_of(first, struct ledger_removed, by_key);
-        avl_remove(&l->handed_removed, first);
-        CHECK(avl_insert(&l->removed, first, &removed->key, compare_removed) == NULL);
-    }
+    l->returning = true;
+    return_handed(l, LEDGER_TIDY_ITEMS);
     l->gone_count += l->gone_handed;
     l->gone_taken = l->gone_handed = 0;
     return true;

@@ -26,9 +26,12 @@ struct ledger_list {
     uint32_t count, capacity;
 };
 
+enum { LEDGER_TIDY_ITEMS = 1024 }; /* that one call frees or moves, at most */
+
 struct ledger_removed {
     struct avl_node by_key;
-    struct slice key; /* owned */
+    struct slice key; /* in `bytes` */
+    uint8_t bytes[];
 };
 
 struct ledger {
@@ -51,8 +54,11 @@ struct ledger {
     bool keeps;
     struct ledger_list handed;
     struct avl handed_removed; /* of struct ledger_removed, by key */
-    struct buffer scratch;     /* for encodings */
-    struct root_keeper *root;  /* owned; NULL in a Paxos cell */
+    bool returning;            /* that checkpoint was lost: these two go back to the changes */
+    /* Keys that are only to be freed; owned. It is a binary tree without order or balance. */
+    struct avl_node *discarded;
+    struct buffer scratch;    /* for encodings */
+    struct root_keeper *root; /* owned; NULL in a Paxos cell */
 };
 
 void ledger_init(struct ledger *l);
@@ -83,6 +89,10 @@ void ledger_begin(struct ledger *l, bool keeps);
 void ledger_saved(struct ledger *l);
 /* All that was taken counts as changed again. False: it was not kept. */
 bool ledger_lost(struct ledger *l);
+/* The end of a checkpoint frees or moves only LEDGER_TIDY_ITEMS, and each ledger_tidy as many more.
+ * Changes are taken again only when it is tidy; ledger_begin does the rest of the moving. */
+bool ledger_is_tidy(const struct ledger *l);
+void ledger_tidy(struct ledger *l);
 /* Keys that went for ever, and were not taken yet: slices behind each other. */
 struct slice ledger_gone_left(const struct ledger *l);
 /* The checkpoint is gone: of the record nothing is stored. */

@@ -47,6 +47,7 @@ static void gather(const struct state *s, struct change *changes, struct buffer 
 
 void ledger_changes(const struct state *s, ledger_take *take, void *context)
 {
+    CHECK(!s->ledger.returning);
     size_t count = ledger_changes_count(&s->ledger);
     struct change *changes = check_calloc(count, sizeof *changes);
     struct buffer keys = BUFFER_INIT, value = BUFFER_INIT;

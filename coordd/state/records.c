@@ -117,6 +117,17 @@ bool state_changes_lost(struct state *s)
     return ledger_lost(&s->ledger);
 }
 
+bool state_is_tidy(const struct state *s)
+{
+    return ledger_is_tidy(&s->ledger);
+}
+
+size_t state_tidy(struct state *s)
+{
+    ledger_tidy(&s->ledger);
+    return LEDGER_TIDY_ITEMS;
+}
+
 size_t state_changes(const struct state *s)
 {
     return ledger_changes_count(&s->ledger);

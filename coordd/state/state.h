@@ -345,6 +345,10 @@ void state_take_changes(struct state *s, size_t bytes, state_record *take, void 
 void state_changes_begin(struct state *s, bool keeps);
 void state_changes_saved(struct state *s);
 MUST_USE bool state_changes_lost(struct state *s);
+/* A large checkpoint that is saved or lost leaves work behind. Each state_tidy does a little of it,
+ * and returns the number of records that it has touched at most. */
+bool state_is_tidy(const struct state *s);
+size_t state_tidy(struct state *s);
 /* The last checkpoint does not count any more: everything is to be written. */
 void state_unclean(struct state *s);
 /* Build a state from records in key order, all of them, into a state that is new;

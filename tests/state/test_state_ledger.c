@@ -186,6 +186,73 @@ static void test_ledger__without_checkpoints_nothing_piles_up(void)
     lab_release(&l);
 }
 
+static void count_removals(void *count, struct slice key, struct slice value)
+{
+    *(size_t *)count += key.data[0] == RECORD_NODE && value.data == NULL;
+}
+
+enum { MANY = 8 * LEDGER_TIDY_ITEMS };
+
+/* A checkpoint has taken the deletes of MANY nodes, and as many new ones. */
+static void hand_over_many(struct lab *l)
+{
+    char path[32];
+    size_t removals = 0;
+    lab_init(l);
+    l->unchecked = true;
+    for (int i = 0; i < 3 * MANY; i++) {
+        if (i == MANY)
+            state_clean(l->state);
+        snprintf(path, sizeof path, "/%s%d", i < 2 * MANY ? "old" : "new", i % MANY);
+        CU_ASSERT_EQUAL(i / MANY == 1 ? lab_delete(l, 0, path) : lab_create(l, 0, path, ""),
+                        ERR_OK);
+    }
+    state_changes_begin(l->state, true);
+    state_take_changes(l->state, SIZE_MAX, count_removals, &removals);
+    CU_ASSERT_EQUAL(removals, MANY);
+}
+
+static size_t tidy_calls(struct state *s)
+{
+    size_t calls = 0;
+    for (; !state_is_tidy(s); calls++)
+        (void)state_tidy(s);
+    return calls;
+}
+
+static void test_ledger__a_large_checkpoint_is_forgotten_in_pieces(void)
+{
+    struct lab l;
+    hand_over_many(&l);
+    state_changes_saved(l.state);
+    CU_ASSERT_EQUAL(state_changes(l.state), 0);
+    CU_ASSERT_EQUAL(lab_create(&l, 0, "/old7", ""), ERR_OK);
+    CU_ASSERT_EQUAL(lab_delete(&l, 0, "/old7"), ERR_OK);
+    CU_ASSERT_EQUAL(l.state->ledger.removed.count, 0);
+    CU_ASSERT_TRUE(tidy_calls(l.state) >= MANY / LEDGER_TIDY_ITEMS - 1);
+    lab_release(&l);
+}
+
+static void test_ledger__a_large_checkpoint_that_is_lost_returns_in_pieces(void)
+{
+    for (int tidies = 0; tidies < 2; tidies++) {
+        struct lab l;
+        size_t removals = 0;
+        hand_over_many(&l);
+        CU_ASSERT_TRUE(state_changes_lost(l.state));
+        CU_ASSERT_TRUE(state_changes(l.state) >= 2 * MANY);
+        CU_ASSERT_EQUAL(lab_create(&l, 0, "/old7", ""), ERR_OK);
+        if (tidies)
+            CU_ASSERT_TRUE(tidy_calls(l.state) >= 2 * MANY / LEDGER_TIDY_ITEMS - 1);
+        state_changes_begin(l.state, true);
+        CU_ASSERT_TRUE(state_changes(l.state) >= 2 * MANY);
+        state_take_changes(l.state, SIZE_MAX, count_removals, &removals);
+        CU_ASSERT_EQUAL(removals, MANY - 1);
+        CU_ASSERT_PTR_NULL(state_check(l.state));
+        lab_release(&l);
+    }
+}
+
 static void test_ledger__the_hash_forgets_what_was_undone(void)
 {
     struct lab l, m;
@@ -236,6 +303,8 @@ int main(int argc, char **argv)
         TEST(test_ledger__changes_alone_keep_a_checkpoint_complete),
         TEST(test_ledger__a_command_touches_a_bounded_number_of_records),
         TEST(test_ledger__without_checkpoints_nothing_piles_up),
+        TEST(test_ledger__a_large_checkpoint_is_forgotten_in_pieces),
+        TEST(test_ledger__a_large_checkpoint_that_is_lost_returns_in_pieces),
         TEST(test_ledger__the_hash_forgets_what_was_undone),
         TEST(test_state_ledger__its_bytes_come_and_go),
     };
