@@ -139,6 +139,31 @@ class ShellNodes(unittest.TestCase):
         self.refused("stat", "/tree")
         self.refused("rm", "/tree")
 
+    def fill_tree(self, top, folders, each):
+        for folder in range(folders):
+            self.cell.ok("mkdir", "-p", f"{top}/{folder}")
+            self.cell.ok("txn", "-f", "-", input="".join(f"put {top}/{folder}/{n} x\n" for n in range(each)))
+
+    def revision(self):
+        return self.cell.json("put", "/revision", "")["content_generation"]
+
+    def test_rm_deletes_many_nodes_with_each_commit(self):
+        self.fill_tree("/wide", 5, 100)
+        before = self.revision()
+        self.cell.ok("rm", "-r", "/wide")
+        self.assertLess(self.revision() - before, 10)
+        self.refused("stat", "/wide")
+
+    def test_rm_stops_at_a_locked_node_and_names_it(self):
+        self.fill_tree("/held", 4, 100)
+        with self.cell.begin("lock", "/held/2/50") as holder:
+            holder.line()
+            done = self.cell.ctl("rm", "-r", "/held")
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("coordctl: /held/2/50: ", done.stderr)
+            self.assertIsNotNone(self.cell.lock("/held/2/50"))
+        cell.until(lambda: self.cell.ctl("rm", "-r", "/held").returncode == 0, 30, "it is deleted")
+
     def test_an_ephemeral_node_lives_as_long_as_its_command(self):
         with self.cell.begin("create", "--ephemeral", "/mortal", "v") as running:
             running.line()

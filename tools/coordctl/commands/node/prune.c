@@ -44,7 +44,8 @@ static bool add_descendants(struct pruning *p, const char *path)
         if (!ok)
             break;
         for (size_t i = 0; ok && i < page->count; i++) {
-            char *child = memory_join(path, "/", page->entries[i].name);
+            char *child =
+                memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name);
             ok = (page->entries[i].stat.children_count == 0 || add_descendants(p, child)) &&
                  add_delete(p, child);
             free(child);
@@ -61,9 +62,6 @@ static bool add_descendants(struct pruning *p, const char *path)
 bool prune_tree(coord_session *session, const char *path, int64_t deadline_ms)
 {
     struct pruning p = {.session = session, .deadline_ms = deadline_ms};
-    coord_stat stat;
-    if (coord_stat_get(session, path, deadline_ms, &stat) != COORD_OK || !stat.zookeeper)
-        return false;
     if (add_descendants(&p, path) && p.txn != NULL)
         (void)commit(&p);
     coord_txn_free(p.txn);

@@ -265,14 +265,15 @@ static void push(struct removal *r, char *path)
 /* Or deletes some of them at once, and sets *pruned. */
 static coord_error push_children(struct removal *r, const char *path, bool *pruned)
 {
+    *pruned = prune_tree(r->cell->session, path, r->a->deadline_ms);
+    if (*pruned)
+        return COORD_OK;
     /* One page at a time: when these are gone the node is met again. */
     coord_listing *page;
     coord_error error = coord_list(r->cell->session, path, NULL, 0, r->a->deadline_ms, &page);
     if (error != COORD_OK) /* if it has just been deleted, the next attempt finds that out */
         return error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    *pruned = page->count > 0 && page->entries[0].stat.zookeeper &&
-              prune_tree(r->cell->session, path, r->a->deadline_ms);
-    for (size_t i = 0; i < page->count && !*pruned; i++)
+    for (size_t i = 0; i < page->count; i++)
         push(r, memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name));
     coord_listing_free(page);
     return COORD_OK;
