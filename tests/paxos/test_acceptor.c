@@ -248,6 +248,26 @@ static void test_acceptor__a_learned_row_is_not_above_the_promise(void)
     end();
 }
 
+/* A row of the promised ballot passes for one that was accepted in it. With a lower ballot than
+ * before, the member's position would fall, and it would take itself for an old copy. */
+static void test_acceptor__a_learned_row_keeps_its_ballot_but_not_below_the_row_it_replaces(void)
+{
+    struct log_entry fetched = {.slot = 1, .ballot = 5, .kind = ENTRY_NOOP, .value = blob_new(0)};
+
+    begin();
+    acceptor_promise(&a, 10, &out);
+    acceptor_accept(&a, 1, ENTRY_BATCH, fetched.value, &out);
+    acceptor_promise(&a, 20, &out);
+    acceptor_learn(&a, &fetched, &out);
+    CU_ASSERT_EQUAL(log_get(&a.log, 1)->kind, ENTRY_NOOP);
+    CU_ASSERT_EQUAL(log_get(&a.log, 1)->ballot, 10);
+    fetched.slot = 2;
+    acceptor_learn(&a, &fetched, &out);
+    CU_ASSERT_EQUAL(log_get(&a.log, 2)->ballot, 5);
+    blob_unref(fetched.value);
+    end();
+}
+
 static const struct test_case cases[] = {
     TEST(test_acceptor__a_cut_is_handed_out_once_and_rises_only),
     TEST(test_acceptor__a_state_taken_over_keeps_the_promise_and_what_was_accepted_behind_it),
@@ -260,6 +280,7 @@ static const struct test_case cases[] = {
     TEST(test_acceptor__a_row_says_what_was_chosen_when_it_was_written),
     TEST(test_acceptor__a_learned_value_replaces_another_of_its_slot),
     TEST(test_acceptor__a_learned_row_is_not_above_the_promise),
+    TEST(test_acceptor__a_learned_row_keeps_its_ballot_but_not_below_the_row_it_replaces),
     TEST(test_acceptor__what_found_no_space_is_handed_out_again),
     TEST(test_acceptor__no_promise_while_a_lease_or_the_restart_wait_is_on),
 };
