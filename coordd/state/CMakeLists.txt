@@ -45,6 +45,7 @@ add_library(coord_state STATIC
     session.c
     state.c
     step.c
+    subtree.c
     text.c
     timeline.c
     transient.c

@@ -59,8 +59,10 @@ static const char *check_node(const struct state *s, const struct node *node)
     return NULL;
 }
 
-static const char *check_children(const struct node *node)
+static const char *check_children(const struct state *s, const struct node *node)
 {
+    const struct subtree *sums = subtree_of(s, node);
+    uint64_t nodes = 0, bytes = 0;
     const char *why;
     size_t count = 0, transient = 0;
     const struct node *before = NULL;
@@ -74,10 +76,13 @@ static const char *check_children(const struct node *node)
         HOLDS(child->instance <= node->children_generation, "child: younger than parent's change");
         before = child;
         transient += child->transient;
+        nodes += 1 + subtree_of(s, child)->nodes;
+        bytes += quota_bytes_of(child) + subtree_of(s, child)->bytes;
         count++;
     }
     HOLDS(count == node->children.count, "children: count");
-    HOLDS(transient == node->transient_children, "children: count of the transient");
+    HOLDS(transient == sums->transient_children, "children: count of the transient");
+    HOLDS(nodes == sums->nodes && bytes == sums->bytes, "children: sums of the subtree");
     return NULL;
 }
 
@@ -90,7 +95,7 @@ static const char *check_nodes(const struct state *s, size_t *ret_ephemerals, si
     for (const struct node *node = s->root; node != NULL; node = node_next(node)) {
         const char *broken = check_node(s, node);
         if (broken == NULL)
-            broken = check_children(node);
+            broken = check_children(s, node);
         if (broken != NULL)
             return broken;
         *ret_ephemerals += node->ephemeral != NULL;

@@ -139,7 +139,7 @@ static struct record *load_node(struct state *s, struct slice key, struct slice 
     if (node == NULL || (transient && node == s->root))
         return NULL;
     if (transient)
-        node_attach_transient(node, true);
+        node_attach_transient(s, node, true);
     struct reader r = reader_of(value);
     node->instance = reader_u64(&r);
     node->content_generation = reader_u64(&r);
@@ -322,5 +322,6 @@ enum err state_loaded(struct state *s)
     if (s->last_key.length == 0 || !s->root->record.counted)
         return ERR_INVALID;
     buffer_release(&s->last_key);
+    quota_count_loaded(s);
     return state_check(s) == NULL ? ERR_OK : ERR_INVALID;
 }

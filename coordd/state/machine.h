@@ -12,6 +12,7 @@
 #include "coordd/state/record.h"
 #include "coordd/state/revocations.h"
 #include "coordd/state/state.h"
+#include "coordd/state/subtree.h"
 #include "coordd/state/undo.h"
 #include "coordd/state/zookeeper/trees.h"
 #include "libcoord/base/arena.h"
@@ -48,6 +49,7 @@ struct state {
 
     struct node *root; /* owned, never NULL */
     uint64_t nodes_count;
+    struct subtrees subtrees;
     struct node **seen;  /* NODES_SEEN of them or NULL, owned; by seen.c */
     struct avl sessions; /* of struct session, by id */
     struct avl nonces;   /* the same sessions, by nonce */
@@ -89,7 +91,6 @@ static inline bool has_acls(const struct state *s)
     return s->acls.by_path.count != 0;
 }
 
-/* A cell without quotas on paths pays only for this test. */
 static inline bool has_path_quotas(const struct state *s)
 {
     return s->quotas.of[QUOTA_PATH].count != 0;
@@ -98,7 +99,10 @@ static inline bool has_path_quotas(const struct state *s)
 static inline void charge(struct state *s, const struct node *node, enum quota_kind kind,
                           int64_t by)
 {
-    if (has_path_quotas(s) && by != 0)
+    if (by == 0)
+        return;
+    subtree_charge(s, node, kind == QUOTA_NODES ? by : 0, kind == QUOTA_BYTES ? by : 0);
+    if (has_path_quotas(s))
         quota_charge(s, node, kind, by);
 }
 

@@ -48,7 +48,7 @@ struct node {
     uint64_t created_ms, modified_ms;
     /* Side by side, for a search among many siblings waits for memory. */
     struct avl_node sibling; /* in parent's children */
-    uint32_t transient_children;
+    uint32_t subtree;        /* its row (subtree.h) */
     uint16_t name_length;
     unsigned seen : 15; /* see seen.h */
     bool transient : 1; /* see transient.h */
@@ -91,7 +91,7 @@ struct node *node_child(const struct node *parent, struct slice name);
 struct node *node_new_root(struct state *s);
 /* For loading: an unlinked name becomes a child; NULL if it is there already. */
 struct node *node_attach(struct state *s, struct node *parent, struct slice name);
-void node_attach_transient(struct node *node, bool transient);
+void node_attach_transient(struct state *s, struct node *node, bool transient);
 void node_attach_content(struct node *node, struct slice content);
 /* Its instance must be set. False if the owner has an ephemeral node of it. */
 bool node_attach_owner(struct node *node, struct session *owner);

@@ -93,8 +93,12 @@ struct record *quota_load(struct state *s, struct slice key, struct slice value)
 
 /* ---- usage (quota_usage.c) ---- */
 
-/* The usage of a subtree, by a walk. */
+/* Of the node alone. */
+uint64_t quota_bytes_of(const struct node *node);
+/* The usage of a subtree, from its sums (subtree.h). */
 void quota_count(const struct state *s, struct slice path, uint64_t ret[QUOTA_BYTES + 1]);
+/* All records are loaded: counts those sums, and the usage of the quotas on paths. */
+void quota_count_loaded(struct state *s);
 /* Adds to the usage of every quota at or above the node. */
 void quota_charge(struct state *s, const struct node *node, enum quota_kind kind, int64_t by);
 /* Likewise for an access list. */

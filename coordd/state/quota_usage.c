@@ -9,7 +9,7 @@
 
 /* ---- subtrees ---- */
 
-static uint64_t bytes_of(const struct node *node)
+uint64_t quota_bytes_of(const struct node *node)
 {
     uint64_t bytes = node_content(node).length + znode_quota_bytes(node);
     if (node->lock == NULL)
@@ -22,12 +22,19 @@ static uint64_t bytes_of(const struct node *node)
 void quota_count(const struct state *s, struct slice path, uint64_t ret[QUOTA_BYTES + 1])
 {
     const struct node *node = node_find(s, path);
-    ret[QUOTA_NODES] = ret[QUOTA_BYTES] = 0;
-    for (size_t left = node != NULL; left > 0; left--, node = node_next(node)) {
-        left += node->children.count;
-        ret[QUOTA_NODES]++;
-        ret[QUOTA_BYTES] += bytes_of(node);
-    }
+    ret[QUOTA_NODES] = node == NULL ? 0 : 1 + (uint64_t)subtree_of(s, node)->nodes;
+    ret[QUOTA_BYTES] = node == NULL ? 0 : quota_bytes_of(node) + subtree_of(s, node)->bytes;
+}
+
+/* Some kinds of records charge when they are loaded, and others do not. */
+void quota_count_loaded(struct state *s)
+{
+    for (uint32_t row = 0; row < s->subtrees.count; row++)
+        s->subtrees.rows[row].bytes = s->subtrees.rows[row].nodes = 0;
+    for (const struct node *node = s->root; node != NULL; node = node_next(node))
+        subtree_charge(s, node, 1, (int64_t)quota_bytes_of(node));
+    for (struct quota *q = quota_first(s, QUOTA_PATH); q != NULL; q = quota_next(q))
+        quota_count(s, q->name, q->used);
 }
 
 void quota_charge(struct state *s, const struct node *node, enum quota_kind kind, int64_t by)

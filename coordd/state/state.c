@@ -34,6 +34,7 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     list_init(&s->gates_due);
     list_init(&s->contended);
     ledger_init(&s->ledger);
+    subtrees_init(&s->subtrees);
     /* No bound but those of a batch and of a session's end. */
     arena_init(&s->arena, SIZE_MAX);
 
@@ -57,6 +58,7 @@ void state_free(struct state *s)
     revocations_release(&s->revocations);
     lock_free_all(s);
     node_free_all(s);
+    subtrees_release(&s->subtrees);
     zk_free_unused_acls(s);
     free(s->seen);
     sessions_free_all(s);

@@ -59,9 +59,9 @@ bool state_follows_locks(const struct state *s, struct slice path)
 {
     const struct node *node = node_find(s, path);
     return semaphore_names_permit(path) ||
-           (node != NULL &&
-            (node->transient || node->transient_children > 0 || semaphore_has_permits(node) ||
-             (node->lock != NULL && node->lock->applicants_count > 0)));
+           (node != NULL && (node->transient || subtree_of(s, node)->transient_children > 0 ||
+                             semaphore_has_permits(node) ||
+                             (node->lock != NULL && node->lock->applicants_count > 0)));
 }
 
 bool state_write_set(const struct state *s, const Coord__V1__Command *c, state_touch *take,

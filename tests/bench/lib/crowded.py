@@ -16,8 +16,10 @@ CROWD = os.path.join(cell.HELPERS, "crowd")
 PATIENCE_S = 120
 LOGGED_S = 1.2  # a server logs its longest round once a second
 LOG_SLOTS = 200
-OPTIONS = ("--slow-round-ms", "1", "--checkpoint-slots", str(LOG_SLOTS), "--log-keep-slots", "30",
-           "--reserve-mib", "0")
+OPTIONS = ("--slow-round-ms", "1", "--reserve-mib", "0")
+SHORT_LOG = ("--checkpoint-slots", str(LOG_SLOTS), "--log-keep-slots", "30")
+USUAL_EVENTS = ("write-list", "changed-list", "snapshot", "killed-leader", "force", "mass-expiry")
+TREE_EVENTS = ("first-quota", "mass-delete")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +32,7 @@ class Dimension:
     lease_s: int = 12
     as_team: bool = False  # with TLS; else as an operator, whom no list and no quota limits
     value_bytes: int = 100  # of the node that is written beside it
+    events: tuple[str, ...] = USUAL_EVENTS  # after the fill
 
     @property
     def count(self) -> int:
@@ -78,7 +81,8 @@ class Crowded(contextlib.ExitStack):
         super().__init__()
         self.dimension = dimension
         self.cell = self.new_cell(members)
-        self.cell.options += OPTIONS + options
+        # With a short log, no single checkpoint would see a mass delete.
+        self.cell.options += OPTIONS + (() if "mass-delete" in dimension.events else SHORT_LOG) + options
         self.asked = 0
         self.crowd: cell.Running | None = None
 
@@ -155,6 +159,10 @@ class Crowded(contextlib.ExitStack):
         self.ok("acl", "set", "/", "known=write", "other=read")
         self.ok("acl", "set", "/crowd/secret", "known=read")
 
+    def checkpoint(self) -> None:
+        """A backup begins with one."""
+        self.ok("backup", os.path.join(self.cell.top, "backup.db"))
+
     def send_snapshot(self) -> None:
         cell.until(self.returns_by_snapshot, PATIENCE_S, "a follower needs a snapshot")
 
@@ -164,7 +172,7 @@ class Crowded(contextlib.ExitStack):
         away.kill()
         said = len(away.said())
         self.cell.write("/filler", 3 * LOG_SLOTS)
-        self.ok("backup", os.path.join(self.cell.top, "backup.db"))
+        self.checkpoint()
         self.cell.start()
         self.cell.wait_agree(PATIENCE_S)
         return "took the state of another member" in away.said()[said:]
@@ -189,6 +197,19 @@ class Crowded(contextlib.ExitStack):
         cell.until(lambda: self.sessions() <= before - self.dimension.sessions, PATIENCE_S,
                    "the crowd's sessions have expired")
 
+    def set_quota(self) -> None:
+        """A new quota needs the usage of the whole tree."""
+        self.ok("quota", "set", "/", f"nodes={2 * self.dimension.count + 1000}")
+
+    def delete_all(self) -> None:
+        """One checkpoint has all nodes, and the next one all deletes. The large writes make the
+        allocator merge what was freed."""
+        self.checkpoint()
+        self.ok("rm", "-r", "/crowd/all")
+        self.checkpoint()
+        for letter in "xyz":
+            self.ok("put", "/crowd/value", letter * 5000)
+
     def sessions(self) -> int:
         members = self.cell.json("status")["members"]
         return max(m["sessions_count"] for m in members if m["role"] == "leader")
@@ -204,13 +225,14 @@ class Event:
 EVENTS = (Event("fill", Crowded.fill), Event("write-list", Crowded.write_and_list),
           Event("changed-list", Crowded.change_list), Event("snapshot", Crowded.send_snapshot),
           Event("killed-leader", Crowded.kill_leader, 1), Event("force", Crowded.force),
-          Event("mass-expiry", Crowded.expire, 1))
+          Event("mass-expiry", Crowded.expire, 1), Event("first-quota", Crowded.set_quota),
+          Event("mass-delete", Crowded.delete_all))
 
 
 def play(dimension: Dimension, names: list[str], members: int = 5,
          options: tuple[str, ...] = (), kind: type[Crowded] = Crowded) -> Iterator[tuple[str, Outcome]]:
-    """Fills a new cell, and plays the named events in the order of EVENTS."""
+    """Fills a new cell, and plays those of the named events that suit it, in the order of EVENTS."""
     with kind(dimension, members, options) as crowded:
         for event in EVENTS:
-            if event.name == "fill" or event.name in names:
+            if event.name == "fill" or (event.name in names and event.name in dimension.events):
                 yield event.name, crowded.play(event)

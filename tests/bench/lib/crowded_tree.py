@@ -3,13 +3,14 @@
 import concurrent.futures
 
 from support import jute, relays
-from crowded import PATIENCE_S, Crowded, Dimension
+from crowded import PATIENCE_S, USUAL_EVENTS, Crowded, Dimension
 
 MIB = 1024 * 1024
 MULTI_READ = 22
 READERS = 4
 NAME_BYTES = {"znodes": 14, "long-znodes": 15990}
-DIMENSIONS = (Dimension("znodes", "tree", 1, 1_000_000, 1), Dimension("long-znodes", "tree", 1, 2000, 1))
+DIMENSIONS = (Dimension("znodes", "tree", 1, 1_000_000, 1, events=(*USUAL_EVENTS, "first-quota")),
+              Dimension("long-znodes", "tree", 1, 2000, 1))
 
 
 class CrowdedTree(Crowded):

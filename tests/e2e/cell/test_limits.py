@@ -33,6 +33,10 @@ class Limits(unittest.TestCase):
         self.play(crowded.Dimension("watches", "watches", 2, 4, 2500, 60, as_team=True),
                   "write-list", "changed-list")
 
+    def test_a_first_quota_and_a_mass_delete_cost_little(self):
+        self.play(crowded.Dimension("nodes", "children", 2, 100, cell.sized(100, 5000), 60,
+                                    events=crowded.TREE_EVENTS), *crowded.TREE_EVENTS)
+
 
 class Counting(unittest.TestCase):
     def test_a_round_is_the_leaders_until_its_loss_of_the_lead_is_logged(self):

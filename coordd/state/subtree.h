@@ -1,0 +1,38 @@
+/* subtree.h - the sums over each node's descendants, so that no command has to walk a subtree.
+ *
+ * Most nodes are leaves. So the sums are kept in a table beside the tree, with a row for each node
+ * that has had a child. They are derived from the records, and are neither stored nor hashed.
+ *
+ * Invariant: the row of a node has the number and the bytes of its descendants, and the number of
+ * its transient children. */
+#ifndef COORD_STATE_SUBTREE_H
+#define COORD_STATE_SUBTREE_H
+
+#include <stdint.h>
+
+struct node;
+struct state;
+
+struct subtree {
+    uint64_t bytes; /* as a quota counts them */
+    uint32_t nodes; /* in a free row: the next free one, or 0 */
+    uint32_t transient_children;
+};
+
+struct subtrees {
+    struct subtree *rows; /* owned; row 0 stays zero, for the leaves */
+    uint32_t count, capacity;
+    uint32_t free; /* the first free row, or 0 */
+};
+
+void subtrees_init(struct subtrees *f);
+void subtrees_release(struct subtrees *f);
+/* These are valid until a node gets its first child. */
+const struct subtree *subtree_of(const struct state *s, const struct node *node);
+struct subtree *subtree_of_parent(struct state *s, const struct node *node);
+/* The node leaves the tree. It has no children. */
+void subtree_drop(struct state *s, struct node *node);
+/* Adds to the sums of all its ancestors. */
+void subtree_charge(struct state *s, const struct node *node, int64_t nodes, int64_t bytes);
+
+#endif
