@@ -233,7 +233,7 @@ static void test_flow__neither_noise_nor_a_pause_ages_it(void)
 /* The smaller growth neither opens nor shrinks the window, so it has to be drained. */
 static void test_flow__the_window_opens_again_after_a_route_has_grown(void)
 {
-    static const int trips_ms[] = {130, 250};
+    static const int trips_ms[] = {100, 250};
 
     for (size_t i = 0; i < sizeof trips_ms / sizeof trips_ms[0]; i++) {
         begin(trips_ms[i], WIDE);
