@@ -4,12 +4,15 @@
 
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 
 #include "coordd/host/journal.h"
 #include "coordd/net/shim/connection.h"
 #include "coordd/os/cpu_wait.h"
 #include "coordd/os/skew.h"
+#include "libcoord/base/fitness.h"
+#include "libcoord/base/units.h"
 
 enum {
     COMMITS_MIN = 3, /* the median of fewer says nothing of the disk */
@@ -22,14 +25,28 @@ static int by_value(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+uint64_t vitals_sync_us(const struct journal_disk *disk)
+{
+    const uint64_t all = disk->commits_count;
+    const size_t count = all < JOURNAL_COMMITS_KEPT ? (size_t)all : JOURNAL_COMMITS_KEPT;
+    int64_t sorted_ns[JOURNAL_COMMITS_KEPT];
+    if (count < COMMITS_MIN)
+        return 0;
+    memcpy(sorted_ns, disk->commit_ns, sizeof sorted_ns);
+    qsort(sorted_ns, count, sizeof *sorted_ns, by_value);
+    int64_t sync_ns = sorted_ns[(count - 1) / 2];
+    int64_t latest_ns = ns_min(disk->commit_ns[(all - 1) % JOURNAL_COMMITS_KEPT],
+                               disk->commit_ns[(all - 2) % JOURNAL_COMMITS_KEPT]);
+    if (latest_ns > ms_to_ns(FITNESS_DISK_MS))
+        sync_ns = ns_max(sync_ns, latest_ns);
+    return (uint64_t)sync_ns / 1000;
+}
+
 static void look_at_disk(struct journal *journal, struct machine_status *to)
 {
     struct journal_disk disk;
     journal_disk(journal, &disk);
-    size_t count = disk.commits_count < JOURNAL_COMMITS_KEPT ? (size_t)disk.commits_count
-                                                             : JOURNAL_COMMITS_KEPT;
-    qsort(disk.commit_ns, count, sizeof *disk.commit_ns, by_value);
-    to->sync_us = count < COMMITS_MIN ? 0 : (uint64_t)disk.commit_ns[(count - 1) / 2] / 1000;
+    to->sync_us = vitals_sync_us(&disk);
     to->disk_free_bytes = disk.free_bytes;
     to->disk_bytes = disk.bytes;
     to->disk_full = disk.low;
