@@ -152,7 +152,7 @@ class Trial:
         self.over.set()
         self.network.heal(SYNC_MS)
         self._sleep(RENEWAL_S + 1)  # a holder learns of its loss with its next renewal
-        self._await(lambda: not Writes(log.read_text()).pending(began, ended), DRAIN_S)
+        self._await(lambda: not Writes(log.read_text()).pending(began, ended), 0 if self.options.quick else DRAIN_S)
         if len(list(pids_in(self.servers.folder))) < len(SERVERS):
             raise RuntimeError("a server has ended")
         writes = Writes(log.read_text())
