@@ -216,10 +216,11 @@ static const char *find_obstacle(struct epoch_claim *c, const struct epoch_view 
     if (c->is_misplaced) {
         (void)snprintf(c->text, sizeof c->text,
                        "the data gives this seat the address %.70s, and the settings %.70s: it is "
-                       "a clone, or was restored wrongly",
+                       "a clone, has moved, or was restored wrongly",
                        host_address(c->host), c->epoch_poll.own.address);
-        return "correct `members`, or run `coordctl member move`, or `coordd recover --force "
-               "--config FILE`; make a rehearsal with `coordd restore --clone`";
+        return "if all addresses changed, stop all and run `coordd set-addresses` on each; else "
+               "correct `members`, or run `coordctl member move`; after a wrong restore, run "
+               "`coordd recover --force --config FILE`; rehearse with `coordd restore --clone`";
     }
     if (is_marked(c, MARK_OVERTAKEN)) {
         (void)snprintf(c->text, sizeof c->text,

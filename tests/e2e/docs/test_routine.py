@@ -2,8 +2,9 @@
 """Plays docs/operate/routine.md, and checks that each job has its effect on the servers."""
 
 import filecmp
+import json
 
-from support import cell, hosts
+from support import cell, hosts, manual
 
 
 class Routine(hosts.Hosts):
@@ -43,6 +44,26 @@ class Routine(hosts.Hosts):
         self.follow("Replace a lost disk")
         self.follow("Replace a machine")
         self.sh("coordctl member ls", "6 voter c:7400 ...seat 3...", "7 voter f:7400 ...seat 5...")
+
+    def test_all_addresses_change_and_the_log_names_the_mend(self):
+        self.set_up("abcde")
+        self.follow("Roll out the files")
+        self.sh("coordctl put /kept yes")
+        self.sh("coordctl ready --voters 5 --deadline 1m && coordctl member ls -o json >list")
+        ids = {member["address"]: member["id"] for member in json.loads((self.folder / "list").read_text())["members"]}
+        self.names["runuser -u coord -- "] = ""
+        for seat, host in enumerate("abcde", 1):
+            address = f"127.0.0.1:{cell.free_ports(1)}"
+            (self.folder / "machines" / address).symlink_to(self.folder / host)
+            self.names |= {f"{host}2.example": address, f"{host}2.example:7400": address,
+                           f"{seat}={host}2.example:7400": f"{ids[self.names[host + ':7400']]}={address}"}
+        stop, roll_out, *_ = manual.steps_by_heading("operate/routine.md")["Change all addresses"]
+        for step in stop, roll_out:
+            self._run(step)
+        self.sh("ssh a2.example systemctl start coordd")
+        cell.until(lambda: "`coordd set-addresses`" in (self.folder / "a/log").read_text(), 30, "the log names the mend")
+        self.follow("Change all addresses")
+        self.sh("coordctl --endpoints e2.example:7400 get /kept", "yes")
 
 
 class Ready(hosts.Hosts):
