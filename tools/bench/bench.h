@@ -76,6 +76,7 @@ void write_throughput_1000(void);
 void write_throughput_100x1(void);
 void write_throughput(void);
 void write_beside_readers(void);
+void write_steady_10(void);
 void write_steady_100(void);
 void write_steady_3000(void);
 void fill(void);

@@ -261,6 +261,11 @@ static void write_steady(uint32_t per_second)
     conns_close(STEADY_CLIENTS);
 }
 
+void write_steady_10(void)
+{
+    write_steady(10);
+}
+
 void write_steady_100(void)
 {
     write_steady(100);

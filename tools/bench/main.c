@@ -24,6 +24,7 @@ static const struct workload {
     {"write-steady-3000", write_steady_3000, true, "3,000 writes a second, timed from when due"},
     {"write-steady-10000", write_steady_10000, true, "the same with 10,000"},
     {"write-steady-100", write_steady_100, true, "the same with 100"},
+    {"write-steady-10", write_steady_10, true, "the same with 10"},
     {"read-latency", read_latency, false, "1 connection, 2,000 reads one by one"},
     {"read-after-pause", read_after_pause, false, "1 connection, 50 reads 47 ms apart"},
     {"cached-read", read_cached, false, "1 connection, 2,000 batches of 1,000 cached reads"},

@@ -133,7 +133,9 @@ USES = Table("uses", [
     Row("a new value reaches 1,000 watchers on 1,000 connections, p50", "watch-value", P50, 0.45, 28),
     Row("`coordctl get`, 10 ms each way, against etcdctl", "command-get", P50, 1, 6, 3, against=(ETCD,)),
     Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
-    *_steady(3000, 1, 220),
+    Row("10 writes a second over 200,000 nodes, for a minute: bytes that reach the disk per write, on all servers",
+        "write-steady-10", DISK, 0, 250, 1, beside=""),
+    *_steady(3000, 1, 188),
     *_steady(10000, 0, 188),
 ])
 

@@ -28,6 +28,7 @@ MEMBERS = 5
 READY_S = 60
 LOAD_S = 300     # for one workload
 RESUME_S = 15    # until paused servers serve again
+SETTLE_S = 10    # until the checkpoints of new keys are on disk, which would count as the next writes' bytes
 REST_S = 2.5     # until servers count as idle
 IDLE_S = 2       # how long they are then watched: one tick of ZooKeeper
 STARTED_S = 0.5  # until the memory of new servers is read
@@ -72,6 +73,7 @@ class Service:
         if not self.has_keys:
             self._generate(KEYS, placement, turn)
             self.has_keys = True
+            time.sleep(SETTLE_S)
         written = disk_bytes(self.folder)
         line = self._generate(workload, placement, turn)
         return line | {"disk_bytes_per_op": (disk_bytes(self.folder) - written) // max(line["ops"], 1)}

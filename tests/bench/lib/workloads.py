@@ -74,7 +74,7 @@ WORKLOADS = {w.name: w for w in [
     Workload("holder-witnessed", "--count 1 --witness", program="holder-killed"),
     Workload("sessions-cpu", "--seconds 4", LEADER, "sessions-2000conns", RESTED, limit_s=60),
     *(Workload(f"write-steady-{rate}", "--seconds 60", LEADER, servers=RESTED, limit_s=80, steady=True)
-      for rate in (3000, 10000)),
+      for rate in (10, 3000, 10000)),
     Workload(COLD_START, "", SPREAD, servers=FRESH),
     Workload("sessions-2000conns", "--seconds 0.1", SPREAD, servers=FRESH, limit_s=60),
     Workload("sessions-300conns", "--seconds 0.1 --count 300", SPREAD, "sessions-2000conns", FRESH, limit_s=60),

@@ -22,6 +22,8 @@ static bool run_flow(enum operation what, const char *shape)
         beside_readers();
     else if (what == WRITE && strcmp(shape, "keys") == 0)
         make_keys(count_or(STEADY_KEYS));
+    else if (what == WRITE && strcmp(shape, "steady-10") == 0)
+        steady(10);
     else if (what == WRITE && strcmp(shape, "steady-100") == 0)
         steady(100);
     else if (what == WRITE && strcmp(shape, "steady-3000") == 0)
