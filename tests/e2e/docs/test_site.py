@@ -31,11 +31,12 @@ class Site(unittest.TestCase):
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         chromium, top = self.enterContext(browser.Browser()), f"http://127.0.0.1:{server.server_port}"
-        pages = [path.relative_to(SITE) for path in SITE.rglob("*.html") if "<table" in path.read_text()]
+        pages = [path.relative_to(SITE) for path in SITE.rglob("*.html") if "<table" in path.read_text()
+                 and not path.is_relative_to(SITE / "api")]  # the generators have layouts of their own
         self.assertGreater(len(pages), 30)
         for width in 390, 1280:
             chromium.resize(width, 900)
-            for words, title in ("coord_campaign", "coord_campaign"), ("fencing", "Fencing"):
+            for words, title in ("coord_campaign", "coord_campaign"), ("fencing", "Fencing"), ("WithLock", "coord.example/coord"):
                 chromium.open(f"{top}/search.html?q={words}")
                 chromium.shows(title, "#mkdocs-search-results h3")
             chromium.open(f"{top}/docs/reference/settings.html")
