@@ -38,9 +38,10 @@ def _go(page: pathlib.Path) -> None:
         html = subprocess.check_output(["godoc", f"-url=/pkg/{package}/"], cwd=CLIENTS / "go", text=True, env=os.environ | {"GOPROXY": "off"})
         body, = re.findall(r'(?s)(<div id="short-nav">.*?)(?:<h2 id="pkg-subdirectories">|<div id="footer">)', html)
         body = re.sub(r'(?s)<(script)\b.*?</script>|<div class="collapsed">.*?</div>|<h3>Package files</h3>.*?</p>', "", body)
-        body = re.sub(r'(?s)<div id="(short-nav|pkg-callgraph)".*?</div>|</?div\b[^>]*>| ▾|<a class="permalink".*?</a>', "", body)
+        body = re.sub(r'(?s)<div id="(short-nav|pkg-callgraph)".*?</div>|</?div\b[^>]*>| ▾| title="Click.*?"|<a class="permalink".*?</a>', "", body)
         body = re.sub(r'(?s)<a href="/src/[^"]*">(.*?)</a>', r"\1", body)
-        body = re.sub(rf'href="/pkg/{re.escape(module)}/?(?=[#"])', 'href="', body).replace('href="/pkg/', 'href="https://pkg.go.dev/')
+        body = re.sub(rf'href="(?:/pkg)?/{re.escape(module)}/?#?', 'href="#', body)
+        body = re.sub('href="(?:/pkg)?/', 'href="https://pkg.go.dev/', body)
         if package != module:  # the two packages share the page
             body = body.replace('"pkg-', '"coordtest-').replace('"#pkg-', '"#coordtest-')
         body = body.replace("<h3", "<h4").replace("</h3", "</h4").replace("<h2", "<h3").replace("</h2", "</h3")

@@ -26,6 +26,8 @@ ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirnam
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
                 "several": range(9481, 9484), "byzantine": range(9484, 9489), 5: range(9489, 9492),
                 "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501)}
+COMMITS = dict(line.split() for line in pathlib.Path(ROOT, "tools/release/releases.txt").read_text("ascii").splitlines()
+               if line and not line.startswith("#"))
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
 
 
@@ -43,9 +45,9 @@ def _git(*arguments, **options):
 
 
 class Release:
-    def __init__(self, version: str, commit: str, formats: tuple[int, ...]) -> None:
+    def __init__(self, version: str, formats: tuple[int, ...]) -> None:
         self.version = version
-        self.commit = commit
+        self.commit = COMMITS[version + ".0"]
         self.formats = formats  # the feature levels that it added, or else its highest
         self.level = formats[-1]
         self.stored = os.path.join(E2E, "release", version + ".tar.xz")  # see release/make.py
@@ -58,11 +60,17 @@ class Release:
         self._built = os.path.join(self.tree, "built")  # there once all of it is
 
     def missing(self) -> str:
-        """Why the programs cannot be had here; "" if they can."""
+        """Why the programs cannot be had here; "" if they can. In CI, a lack of history ends the test program."""
         if os.environ.get("COORD_TEST_TIER") == "first":
             return "`tests/run long` builds the earlier releases"
         if os.path.exists(self._built):
             return ""
+        lack = self._lack_of_history()
+        if lack and os.environ.get("CI"):
+            sys.exit(f"CI must not skip the tests of upgrades, but {lack}")
+        return lack
+
+    def _lack_of_history(self) -> str:
         if shutil.which("git") is None:
             return "there is no git"
         if _git("cat-file", "-e", self.commit + "^{commit}").returncode != 0:
@@ -125,12 +133,12 @@ class Release:
              "-L" + self.lib, "-lcoord", "-Wl,--enable-new-dtags,-rpath," + self.lib)
 
 
-V0_1 = Release("0.1", "cda467d18e3db2bd08e8c7eed8da699c68093043", formats=(1,))
-V0_2 = Release("0.2", "b8d86c964071839c952fdf29f96cec5b900a08df", formats=(2, 3))
-V0_3 = Release("0.3", "18d98fdf159dc9216c71e2825d7877707635e611", formats=(4,))
-V0_4 = Release("0.4", "f604981dd4c85f0a268d9165fdbb1cc1f1e8c341", formats=(5,))
-V0_5 = Release("0.5", "5fa2b9f1a0bf348ef43fca4d9b26835dbcdec30f", formats=(6,))
-V0_6 = Release("0.6", "b5c0ee098b02e4ed98e367b27f6db2278f09923e", formats=(6,))
+V0_1 = Release("0.1", formats=(1,))
+V0_2 = Release("0.2", formats=(2, 3))
+V0_3 = Release("0.3", formats=(4,))
+V0_4 = Release("0.4", formats=(5,))
+V0_5 = Release("0.5", formats=(6,))
+V0_6 = Release("0.6", formats=(6,))
 ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)
 LAST = ALL[-1]
 

@@ -1,0 +1,167 @@
+"""Installs each file of a release in a folder outside the checkout, and takes a lock with it.
+
+Each trial has a cell of its own on loopback. Its servers come from the wheel, unless the trial is about another server."""
+
+import contextlib
+import html
+import os
+import pathlib
+import platform
+import re
+import shutil
+import socket
+import subprocess
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from artefacts import Release
+from steps import one, run
+from versions import Refused
+
+READY_S, LOCK_S, STOP_S = 120, 600, 30
+GRANTED = "alone, with the fencing token"  # what the manual's examples print under their lock
+LOCK = "lock", "/jobs/report", "--", "echo", GRANTED
+PYTHON = f"""import coord
+with coord.connect() as cell, cell.lock("/jobs/report") as grant:
+    print("{GRANTED}", grant.sequencer)"""
+
+
+def _free_ports(count: int) -> int:
+    """The first of so many in a row."""
+    while True:
+        with contextlib.suppress(OSError, OverflowError), contextlib.ExitStack() as held:
+            first = held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+            for port in range(first + 1, first + count):
+                held.enter_context(socket.create_server(("127.0.0.1", port)))
+            return int(first)
+
+
+@contextlib.contextmanager
+def _server(folder: pathlib.Path, sign: str, *command: object) -> Iterator[None]:
+    """Waits until its output matches the sign."""
+    log, end = folder / "server.log", time.monotonic() + READY_S
+    with log.open("w") as output:
+        process = subprocess.Popen(list(map(str, command)), cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    try:
+        while not re.search(sign, log.read_text(), re.MULTILINE):
+            if process.poll() is not None or time.monotonic() > end:
+                raise Refused(f"{command[0]} did not start:\n{log.read_text()}")
+            time.sleep(0.05)
+        yield
+    finally:
+        process.terminate()
+        try:
+            process.wait(STOP_S)
+        except subprocess.TimeoutExpired:
+            process.kill()
+
+
+def _venv(release: Release) -> pathlib.Path:
+    return release.work / "trial-wheels/venv/bin"
+
+
+@contextlib.contextmanager
+def _cell(folder: pathlib.Path, programs: pathlib.Path) -> Iterator[dict[str, Any]]:
+    """Gives the environment of its clients."""
+    port = _free_ports(2)
+    with _server(folder, "^ready$", programs / "coordd", "dev", "--dir", "cell", "--members", 1, "--port", port, "--http", port + 1):
+        yield {"COORD_ENDPOINTS": f"127.0.0.1:{port}", "COORD_GATEWAY": f"127.0.0.1:{port + 1}"}
+
+
+def _expect(wanted: str, folder: pathlib.Path, *command: object, **environment: Any) -> None:
+    said = run("timeout", "--foreground", LOCK_S, *command, cwd=folder, **environment)
+    if wanted not in said:
+        raise Refused(f"{command[0]} did not print '{wanted}', but:\n{said}")
+
+
+def _example(release: Release, name: str, folder: pathlib.Path) -> str:
+    return str(shutil.copy(release.source / "docs/examples" / name, folder))
+
+
+def wheels(release: Release, folder: pathlib.Path) -> None:
+    """It comes first. cffi is the system's, so that pip needs no index."""
+    run("/usr/bin/python3", "-m", "venv", "--system-site-packages", "venv", cwd=folder)
+    programs = _venv(release)
+    run(programs / "pip", "install", "--no-index", "--ignore-installed", "--no-deps", *release.files.glob("*.whl"), cwd=folder)
+    _expect(f"coordd {release.version}\n", folder, programs / "coordd", "--version")
+    with _cell(folder, programs) as clients:
+        _expect(GRANTED, folder, programs / "python", "-c", PYTHON, **clients)
+        _expect(GRANTED, folder, programs / "coordctl", *LOCK, **clients)
+
+
+def source(release: Release, folder: pathlib.Path) -> None:
+    """The programs, the C library and the Go module."""
+    prefix = folder / "prefix"
+    run("cmake", "--install", release.build, "--prefix", prefix)
+    package = one(prefix, "**/coord.pc")
+    flags = run("pkg-config", "--cflags", "--libs", "coord", PKG_CONFIG_PATH=package.parent).split()
+    run("cc", _example(release, "lock.c", folder), "-o", "lock", *flags, cwd=folder)
+    go = shutil.copytree(release.source / "docs/examples/go/lock", folder / "go")
+    module = (release.source / "libcoord/go/go.mod").read_text("utf-8").split()[1]
+    for words in (("mod", "init", "trial"), ("mod", "edit", "-replace", f"{module}={release.source}/libcoord/go"),
+                  ("mod", "tidy"), ("build", "-buildvcs=false")):
+        run("go", *words, cwd=go, GOPROXY="off")
+    with _cell(folder, prefix / "bin") as clients:
+        _expect(GRANTED, folder, prefix / "bin/coordctl", *LOCK, **clients)
+        _expect("we hold", folder, "./lock", clients["COORD_ENDPOINTS"], "file", "line", LD_LIBRARY_PATH=package.parent.parent)
+        _expect(GRANTED, folder, go / "trial", **clients)
+
+
+def debian(release: Release, folder: pathlib.Path) -> None:
+    """apt installs them in a minimal root, which shows that they name all that they need."""
+    kit = folder / "trial"
+    kit.mkdir()
+    for path in *release.files.glob("*.deb"), release.source / "tools/release/try-packages":
+        shutil.copy(path, kit)
+    for name in "libcoord-dev", "libcoord0":  # the root has no compiler
+        run("dpkg-deb", "--extract", one(kit, f"{name}_*.deb"), folder)
+    run("cc", one(folder, "usr/share/doc/**/lock.c"), "-o", kit / "lock", "-Iusr/include", one(folder, "usr/lib/*/libcoord.so"), cwd=folder)
+    (kit / "lock.py").write_text(PYTHON, "utf-8")
+    run(*(("unshare", "--mount") if os.geteuid() == 0 else ()), "mmdebstrap", "--variant=apt", "--format=null",
+        "--dpkgopt=force-unsafe-io", "--customize-hook=copy-in trial /srv",
+        f'--customize-hook=chroot "$1" env -u TMPDIR /srv/trial/try-packages {_free_ports(2)}',
+        platform.freedesktop_os_release()["VERSION_CODENAME"], "/dev/null", cwd=folder)
+
+
+def npm(release: Release, folder: pathlib.Path) -> None:
+    run("npm", "install", "--offline", "--no-audit", "--prefix", folder, one(release.files, "coord-client-*.tgz"), cwd=folder)
+    with _cell(folder, _venv(release)) as clients:
+        _expect(GRANTED, folder, "node", _example(release, "js/lock.mjs", folder), **clients)
+
+
+def jar(release: Release, folder: pathlib.Path) -> None:
+    path = f"{shutil.copy(one(release.files, '*[0-9].jar'), folder)}:/usr/share/java/gson.jar"
+    with _cell(folder, _venv(release)) as clients:
+        _expect(GRANTED, folder, "java", "-cp", path, _example(release, "java/Lock.java", folder), **clients)
+
+
+def chart(release: Release, folder: pathlib.Path) -> None:
+    """No cluster is at hand. The pod's command runs here with the chart's settings, and with local addresses and folders."""
+    import yaml  # it may have been installed since this program started
+
+    archive, port = one(release.files, "coord-[0-9]*.tgz"), _free_ports(2)
+    run(release.helm, "lint", "--strict", archive, cwd=folder)
+    run(release.helm, "template", "coord", archive, "--set", "replicas=1,settings.wait=2s", "--output-dir", folder, cwd=folder)
+    objects = {each["kind"]: each for path in folder.rglob("*.yaml") for each in yaml.safe_load_all(path.read_text("utf-8")) if each}
+    container, = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"]
+    if container["image"] != f"coord:{release.version.removesuffix('-dev')}":
+        raise Refused(f"the chart names the image {container['image']}")
+    settings = re.sub(r"[\w.-]+:7400\b", f"127.0.0.1:{port}", objects["ConfigMap"]["data"]["coordd.conf"])
+    (folder / "coordd.conf").write_text(re.sub(r"[\w.-]+:7480\b", f"127.0.0.1:{port + 1}", settings), "utf-8")
+    program, *words = (re.sub("^/(var/lib|etc)/coord", lambda _: str(folder), word) for word in container["command"])
+    with _server(folder, " started ", _venv(release) / program, *words, "--seat", 1):  # a pod knows it from its host name
+        _expect(GRANTED, folder, _venv(release) / "coordctl", "--deadline", f"{READY_S}s", *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}")
+
+
+def site(release: Release, folder: pathlib.Path) -> None:
+    """Each client's reference is there, and the first example of the page on Python runs."""
+    run("tar", "--strip-components=1", "-xf", one(release.files, "coord-site-*"), cwd=folder)
+    for page, name in (("man/coord_lock_path.3.html", "coord_lock_path"), ("api/python/index.html", "coord.aio.Cell"),
+                       ("api/go.html", "Cell.WithLock"), ("api/java/coord/Cell.html", "LockOptions"),
+                       ("api/js/classes/index.Cell.html", "withLock")):
+        if name not in (folder / page).read_text("utf-8"):
+            raise Refused(f"the site's page {page} does not describe {name}")
+    example = re.findall(r'(?s)<code class="language-python">(.*?)</code>', (folder / "docs/use/python.html").read_text("utf-8"))[0]
+    with _cell(folder, _venv(release)) as clients:
+        _expect(GRANTED, folder, _venv(release) / "python", "-c", html.unescape(example), **clients)
