@@ -213,7 +213,10 @@ static void test_divergence__the_quarantined_keep_a_bounded_log(void)
     five_down(f, other);
     five_down(f, other % FIVE + 1);
     five_run(f, COMPARED_MS);
-    CU_ASSERT_EQUAL(five_leader(f), 0);
+    CU_ASSERT_NOT_EQUAL_FATAL(five_leader(f), 0); /* no other would do better */
+    applied = five_view(f, five_leader(f)).applied;
+    five_put(f, "waits");
+    CU_ASSERT_EQUAL(five_view(f, five_leader(f)).applied, applied);
     f->lost = 0;
     five_run(f, COMPARED_MS);
     CU_ASSERT_FALSE(five_view(f, wrong).lost);

@@ -59,10 +59,12 @@ static void test_execute__of_a_leader_that_goes_may_have_been_applied(void)
     b->disk_stuck = true;
     stream = put(b, "/a");
     CU_ASSERT_EQUAL(answer_of(b, stream), -1);
+    bench_stream_event(b, 0, REPLICA_EVENT_STOP);
     for (int ms = 0; ms < LONG_MS && !b->streams[stream].closed; ms += 100)
         bench_run(b, 100);
     CU_ASSERT_EQUAL(answer_of(b, stream), COORD__V1__STATUS__MAYBE_APPLIED);
     bench_unstick(b);
+    bench_crash_and_restart(b);
     bench_run(b, 10000);
     CU_ASSERT_EQUAL(revision_of(b), before + 1); /* it was, in the end: once */
     bench_free(b);

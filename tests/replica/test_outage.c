@@ -255,14 +255,23 @@ static void test_outage__a_quorum_read_waits_although_the_lease_holds(void)
     cell_free(c);
 }
 
+static bool has_entries(struct cell *cell, const struct cell_letter *l)
+{
+    Coord__V1__Message *m = cell_message(l);
+    bool has = m->body_case == COORD__V1__MESSAGE__BODY_ACCEPT && m->accept->n_entries > 0;
+
+    (void)cell;
+    coord__v1__message__free_unpacked(m, NULL);
+    return has;
+}
+
 /* Followers answer a leader that gets nothing chosen, but after two leases they grant nothing. */
 static void test_outage__answers_without_grants_do_not_end_the_wait(void)
 {
     int status;
 
     start(0, false);
-    for (int i = 0; i < CELL_MEMBERS; i++)
-        c->members[i].disk_stuck = i != leader;
+    c->intercept = has_entries;
     (void)cell_put(c, leader, "/a", "1");
     while (cell_beat(c, leader, &living, CELL_BEAT_MS, &status) == 1)
         cell_run(c, TTL_MS / 3);
@@ -271,8 +280,7 @@ static void test_outage__answers_without_grants_do_not_end_the_wait(void)
         cell_send(c, cell_open(c, leader, REPLICA_STREAM_EXECUTE), quorum_read());
         cell_run(c, 2 * OFTEN_MS);
     }
-    for (int i = 0; i < CELL_MEMBERS; i++)
-        c->members[i].disk_stuck = false;
+    c->intercept = NULL;
     cell_run(c, SETTLE_MS);
     CU_ASSERT_EQUAL(cell_attach(c, cell_leader(c), &living), OK);
     cell_free(c);
