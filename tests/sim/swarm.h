@@ -98,6 +98,8 @@ struct swarm {
 };
 
 void swarm_draw(struct swarm *s, uint64_t seed);
+/* The same without regions and slow storage, which a Byzantine cell does not promise to bear. */
+void swarm_draw_common(struct swarm *s, uint64_t seed);
 /* One "name value" pair after the other, the zeros of faults that are off too. */
 void swarm_print(const struct swarm *s, FILE *out);
 

@@ -106,7 +106,7 @@ static void draw(uint64_t seed, int liars, struct prng *p, struct swarm *w, stru
         g->members |= 1u << between(p, 0, BFT_MEMBERS - 1);
     for (uint32_t lie = 0; lie < CELL_LIES && count > 0; lie++)
         g->repertoire |= (uint32_t)often(p, 50) << lie;
-    swarm_draw(w, seed);
+    swarm_draw_common(w, seed);
     adapt(w, p, count);
     if (seed % ACCESS_LISTS_ONE_IN == 0) { /* every call of that weight sets a list */
         w->set_list_ppm = 1000000;
