@@ -50,6 +50,10 @@ class Contender:
             if event["event"] == "step" and event["safe_ms"] > 0:
                 self.steps[event["id"]].append(Step(event["at"], event["token"], self.process.pid))
 
+    def describe(self):
+        runs = self.run, *([self.gateway.running] if self.gateway else [])
+        return "\n".join(f"{self.name}: exit status {run.process.poll()}; {run.said()[-800:]}{run.complained()[-800:]}" for run in runs)
+
     def has_worked(self, op, since):
         self.catch_up()
         return bool(self.steps[op]) and self.steps[op][-1].at > since * 1000
@@ -84,9 +88,16 @@ class Contest(unittest.TestCase):
             cell.Running([*command, op, "/" + op, str(STEPS[op]), str(TTL_MS)], env=package.environment(self.cell))))
 
     def all_work(self):
+        def idle():
+            return {one for op in STEPS for one in self.contenders
+                    if not any(other.has_worked(op, now) for other in self.contenders if other.name == one.name)}
         now = time.time()
-        cell.until(lambda: all(len({one.name for one in self.contenders if one.has_worked(op, now)}) == 5 for op in STEPS),
-                   40, "each language holds the lock, and leads")
+        try:
+            cell.until(lambda: not idle(), 40, "each language holds the lock, and leads")
+        except AssertionError as error:
+            for one in idle():
+                error.add_note(one.describe())
+            raise
 
     def interfere(self, kind, gateway, op):
         how, forces = RESTARTS.get(kind, (None, True))
@@ -134,6 +145,8 @@ class Contest(unittest.TestCase):
             self.network.delay_s = chance.uniform(0.5, 3)
             with self.fault(kind, whom, chance.choice(list(STEPS))):
                 time.sleep(chance.uniform(0.3, 1.7) * TTL_MS / 1000)
+            if (kind, whom) == faults[-1]:
+                self.all_work()
         self.all_work()
         print(self.forced_count, "grants were forced")
         self.assertTrue(self.forced_count or length_s(20, 600) < 600)
