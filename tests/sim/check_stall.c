@@ -120,6 +120,10 @@ void check_stays(struct sim *s, const struct server *n)
         const struct server *other = &s->servers[i];
         bool is_slow =
             other->slow_syncs.since_ns < known_ns && s->now_ns < other->slow_syncs.until_ns;
+        /* An election began before this stall, and has only now got through. Its start was judged
+         * when the leader lost its grants. */
+        if (other->disk.durable.promised > n->view.ballot)
+            return;
         quick |= (uint32_t)(other != n && !is_slow) << other->id;
     }
     if (!is_majority(s, quick))
