@@ -273,7 +273,8 @@ bool leader_search_move(struct leader_search *f, const char *address, bool is_as
 
 void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng)
 {
-    f->draw = (uint32_t)prng_next(prng);
+    if (f->endpoints_count > 1)
+        f->draw = (uint32_t)prng_next(prng);
     for (uint32_t i = 0; i < f->endpoints_count; i++) {
         f->endpoints[i].doublings_count = 0;
         f->endpoints[i].was_silent = false;
