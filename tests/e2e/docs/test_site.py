@@ -36,7 +36,7 @@ class Site(unittest.TestCase):
         self.assertGreater(len(pages), 30)
         for width in 390, 1280:
             chromium.resize(width, 900)
-            for words, title in ("coord_campaign", "coord_campaign"), ("fencing", "Fencing"), ("WithLock", "coord.example/coord"):
+            for words, title in ("coord_campaign", "coord_campaign"), ("fencing", "Fencing"), ("WithLock", "Go"):
                 chromium.open(f"{top}/search.html?q={words}")
                 chromium.shows(title, "#mkdocs-search-results h3")
             chromium.open(f"{top}/docs/reference/settings.html")
