@@ -39,8 +39,10 @@ void stall_on_held(struct paxos *p, uint32_t place)
 {
     struct leader_peer *peer = &p->leader.peers[place];
 
-    peer->stall.was_slow = is_overdue(p, peer);
-    peer->stall.stored_ns = p->now_ns;
+    if (peer->stall.owed_ns != NEVER_NS) { /* else it came untimed, as a snapshot does */
+        peer->stall.was_slow = is_overdue(p, peer);
+        peer->stall.stored_ns = p->now_ns;
+    }
     peer->stall.owed_ns = peer->flow.next > peer->held + 1 ? p->now_ns : NEVER_NS;
 }
 

@@ -19,7 +19,7 @@ enum { STALL_SLOW_MS = 10 * 1000 }; /* one slow write counts for so long, or unt
 
 struct stall_peer {
     int64_t owed_ns;   /* since then it has had entries, and stored none; NEVER_NS: it has none */
-    int64_t stored_ns; /* when held last rose */
+    int64_t stored_ns; /* when it last stored entries of this leader */
     bool was_slow;     /* that took more than a lease */
 };
 
