@@ -2,6 +2,7 @@
 """The scenarios for the client in Java."""
 
 import pathlib
+import signal
 import tempfile
 
 import scenarios
@@ -12,7 +13,13 @@ http {
     access_log off; ssl_certificate cert.pem; ssl_certificate_key key.pem;
     client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
     client_body_buffer_size 1m; proxy_buffering off;
-    server { listen 127.0.0.1:%d ssl; ssl_protocols %s; location /coord/ { proxy_pass %s/; } }
+    ssl_protocols %(version)s;
+    server { listen 127.0.0.1:%(port)d ssl default_server; return 421; }
+    server {
+        listen 127.0.0.1:%(port)d ssl; server_name localhost;
+        if ($ssl_server_name != localhost) { return 421; }
+        location /coord/ { proxy_pass %(gateway)s/; }
+    }
 }"""
 
 
@@ -48,6 +55,26 @@ class Java(scenarios.Suite):
             call.event("granted")
         self.assertEqual(threads() - before, set())
 
+    def test_a_waiter_follows_the_gateways_name_to_a_new_address(self):
+        hosts, port = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "hosts"), cell.free_ports(1)
+
+        def gateway_at(address):
+            hosts.write_text(f"{address} localhost\n")
+            running = self.enterContext(self.cell.begin("gateway", "--listen", f"{address}:{port}", "--no-token"))
+            running.line()
+            return running
+        self.g.hold(self.path)
+        first = gateway_at("127.0.0.1")
+        self.driver = self.start(f"localhost:{port}", JAVA_TOOL_OPTIONS=f"-Djdk.net.hosts.file={hosts} -Dsun.net.inetaddr.ttl=0")
+        self.call("lock", **scenarios.LONG)
+        self.reach(1, 1)
+        # The waiter gets its first answer while this later call waits.
+        self.assertEqual(self.call("lock", wait_ms=500).error(), "TIMEOUT")
+        self.reach(1, 1)
+        first.signal(signal.SIGKILL)
+        gateway_at("127.0.0.2")
+        self.reach(1, 2)  # the session of the first gateway has not expired yet
+
     def test_a_proxy_with_tls(self):
         top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         clients.succeed("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=proxy",
@@ -56,7 +83,7 @@ class Java(scenarios.Suite):
         trust = {"JAVA_TOOL_OPTIONS": f"-Djavax.net.ssl.trustStore={top}/trust -Djavax.net.ssl.trustStorePassword=secret"}
         for version in "TLSv1.2", "TLSv1.3":
             port = cell.free_ports(1)
-            (top / "nginx.conf").write_text(NGINX % (port, version, self.g.url))
+            (top / "nginx.conf").write_text(NGINX % {"port": port, "version": version, "gateway": self.g.url})
             with cell.Running(["/usr/sbin/nginx", "-e", "stderr", "-p", str(top), "-c", "nginx.conf"]):
                 self.driver = self.start(f"https://localhost:{port}/coord", **trust)
                 cell.until(lambda: not self.call("get").error(), 20, "the proxy answers")

@@ -9,6 +9,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -26,6 +27,7 @@ final class Pool {
   private final int port;
   private final SSLContext tls; // null without TLS
   private final Deque<Connection> idle = new ArrayDeque<>();
+  private final AtomicBoolean isRefreshing = new AtomicBoolean();
   private volatile InetSocketAddress address; // null until the name was found
 
   Pool(URI uri) {
@@ -47,7 +49,14 @@ final class Pool {
     }
   }
 
+  /** Returns the last result, and looks the name up for the next connection, as it may have moved. */
   InetSocketAddress address() throws UnknownHostException {
+    if (!isRefreshing.getAndSet(true)) {
+      Threads.LOOKUPS.execute(() -> {
+        isRefreshing.set(false);
+        lookUp();
+      });
+    }
     if (address == null) {
       throw new UnknownHostException("unknown host");
     }

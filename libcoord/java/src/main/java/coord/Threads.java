@@ -5,7 +5,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The three daemon threads that all clients share. They start with the first client, so a limit on
+ * The four daemon threads that all clients share. They start with the first client, so a limit on
  * threads cannot stop a claim half way.
  */
 final class Threads {
@@ -15,6 +15,8 @@ final class Threads {
   static final Callbacks WARNINGS = new Callbacks("coord-warnings", 1024, Integer.MAX_VALUE);
   /** Calls the listeners for retries. */
   static final Callbacks REPORTS = new Callbacks("coord-reports", 1, 10_000);
+  /** Looks names up for the loop. Each {@link Pool} has at most one task here. */
+  static final Callbacks LOOKUPS = new Callbacks("coord-lookups", 1, Integer.MAX_VALUE);
 
   private Threads() {}
 
@@ -23,6 +25,7 @@ final class Threads {
     LOOP.start();
     WARNINGS.start();
     REPORTS.start();
+    LOOKUPS.start();
   }
 
   static void startDaemon(String name, Runnable task) {

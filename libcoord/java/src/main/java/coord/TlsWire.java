@@ -3,6 +3,8 @@ package coord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
+import java.util.List;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
@@ -23,6 +25,10 @@ final class TlsWire extends Wire {
     engine.setUseClientMode(true);
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    // The engine itself tells the proxy only a name that has a dot.
+    if (host.matches("[A-Za-z0-9-]*[A-Za-z][A-Za-z0-9-]*")) {
+      parameters.setServerNames(List.of(new SNIHostName(host)));
+    }
     engine.setSSLParameters(parameters);
     received = ByteBuffer.allocate(2 * engine.getSession().getPacketBufferSize());
     unsent = ByteBuffer.allocate(received.capacity()).flip();
