@@ -52,7 +52,11 @@ class Contender:
 
     def describe(self):
         runs = self.run, *([self.gateway.running] if self.gateway else [])
-        return "\n".join(f"{self.name}: exit status {run.process.poll()}; {run.said()[-800:]}{run.complained()[-800:]}" for run in runs)
+        parts = [f"{self.name}: exit status {run.process.poll()}; {run.said()[-800:]}{run.complained()[-2000:]}" for run in runs]
+        parts += [line for line in self.run.lines() if '"done"' in line]  # a call that has ended for good
+        if self.name == "java":
+            parts.append(cell.run(["jstack", str(self.process.pid)]).stdout)
+        return "\n".join(parts)
 
     def has_worked(self, op, since):
         self.catch_up()
@@ -97,6 +101,7 @@ class Contest(unittest.TestCase):
         except AssertionError as error:
             for one in idle():
                 error.add_note(one.describe())
+            error.add_note(self.cell.ctl("locks", "-o", "json").stdout)
             raise
 
     def interfere(self, kind, gateway, op):
