@@ -76,6 +76,7 @@ static bool is_sound(const struct sim *s, const struct server *leader, const str
            n->view.leader == leader->id && n->disk.durable.promised == leader->view.ballot &&
            (n->disk.committing == 0 || s->now_ns - n->disk_spoke_ns < lease_ns(&s->swarm) / 3) &&
            n->view.last_slot + s->swarm.log_keep_entries >= leader->view.applied &&
+           n->view.chosen >= leader->view.floor &&
            net_reaches(&s->net, n->index, leader->index) &&
            net_reaches(&s->net, leader->index, n->index);
 }

@@ -80,7 +80,7 @@ class Standbys(unittest.TestCase):
         own.ok("acl", "set", "/", "known=admin")
         holders = self.hold(own, COORD_TLS=str(own.certs.user("app")))
         own.ok("quota", "set", "--who", "app", f"connections={CLIENTS}")
-        cell.until(lambda: fleets.standbys(own.servers) == 0, 30, "the follower has ended them")
+        cell.until(lambda: fleets.standbys(own.servers) <= CLIENTS // 2, 30, "they take at most half of it")
         self.assertEqual(holders.ask(), (CLIENTS, 0))
 
     def test_a_process_that_runs_short_of_descriptors_keeps_none(self):

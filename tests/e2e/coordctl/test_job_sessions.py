@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import re
 import signal
 import subprocess
 import unittest
@@ -100,8 +101,11 @@ class Sessions(WithCommand):
     def test_a_command_that_goes_on_after_ctrl_c_can_start_a_daemon(self):
         t = self.interrupt(f"trap : INT; {ATTACHED}; echo guardian $PPID; read line; setsid sleep 100 & echo daemon $!; read line")
         guardian = int(t.expect(r"guardian (\d+)\s")[1])
-        cell.until(lambda: "ShdPnd:\t0000000000000002" not in cell.run(
-            ["cat", *(f"/proc/{pid}/status" for pid in children(guardian))]).stdout, 10, "the guardian has noticed")
+
+        def is_pending():  # other signals, such as CONT, may be pending too
+            said = cell.run(["cat", *(f"/proc/{pid}/status" for pid in children(guardian))]).stdout
+            return any(int(mask, 16) >> (signal.SIGINT - 1) & 1 for mask in re.findall(r"ShdPnd:\t(\w+)", said))
+        cell.until(lambda: not is_pending(), 10, "the guardian has noticed")
         t.type("\n")
         daemon = self.adopt("pid " + t.expect(r"daemon (\d+)\s")[1])
         cell.until(lambda: os.getsid(daemon) == daemon, 10, "it has its session")
