@@ -240,6 +240,13 @@ void bench_down(struct bench *b)
     step(b, (struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = b->link});
 }
 
+void bench_again(struct bench *b, const char *address)
+{
+    step(b,
+         (struct client_event){
+             .kind = CLIENT_EVENT_LINK_DOWN, .link = b->link, .again = true, .address = address});
+}
+
 void bench_raw(struct bench *b, const void *data, size_t length)
 {
     step(b, (struct client_event){

@@ -84,6 +84,7 @@ void bench_pause_ms(struct bench *b, int64_t ms);
 void bench_resume(struct bench *b);
 void bench_up(struct bench *b);
 void bench_down(struct bench *b);
+void bench_again(struct bench *b, const char *address); /* there is a better way to it */
 /* The stream stands and the server answers Open or Attach. */
 void bench_begun(struct bench *b, enum err status);
 /* ... until the session is open, attached and its first KeepAlive answered. */

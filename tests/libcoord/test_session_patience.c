@@ -100,6 +100,45 @@ static void test_session_patience__one_that_was_slow_is_found_again_in_time(void
     bench_release(b);
 }
 
+/* The session leaves its forwarder for the leader's own address. */
+static void move_to(const char *leader)
+{
+    bench_again(b, leader);
+    CU_ASSERT_STRING_EQUAL(b->address, leader);
+    bench_attach(b);
+    bench_clear(b);
+}
+
+static void open_forwarded(char ret_target[sizeof b->address])
+{
+    open_short();
+    bench_down(b);
+    snprintf(ret_target, sizeof b->address, "%s", b->address);
+    b->forwarder = b->address[0] == 'a' ? "b:1" : "a:1";
+    bench_attach(b);
+    b->forwarder = NULL;
+}
+
+static void test_session_patience__a_former_forwarder_is_not_blamed_for_a_silent_leader(void)
+{
+    char leader[sizeof b->address];
+    open_forwarded(leader);
+    move_to(leader);
+    bench_wait_ms(b, BEAT_MS + SILENCE_MS);
+    CU_ASSERT_EQUAL(b->connects_count, 1);
+    CU_ASSERT_STRING_NOT_EQUAL(b->address, leader);
+    bench_release(b);
+}
+
+/* A standby passes a stream for an alias or a balancer on to whichever member leads. */
+static void test_session_patience__it_moves_to_the_leader_behind_its_forwarder(void)
+{
+    char target[sizeof b->address];
+    open_forwarded(target);
+    move_to("d:1");
+    bench_release(b);
+}
+
 /* Two servers are cut off from the others: one still names the other, which knows
  * nobody. Before long the third is asked, whatever the two say. */
 static void test_session_patience__two_that_know_no_better_are_not_all_that_is_asked(void)
@@ -188,6 +227,8 @@ int main(int argc, char **argv)
         TEST(test_session_patience__a_silent_server_is_left_after_a_sixth_of_a_short_lease),
         TEST(test_session_patience__a_leader_that_stops_brings_no_jeopardy),
         TEST(test_session_patience__one_that_was_slow_is_found_again_in_time),
+        TEST(test_session_patience__a_former_forwarder_is_not_blamed_for_a_silent_leader),
+        TEST(test_session_patience__it_moves_to_the_leader_behind_its_forwarder),
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),

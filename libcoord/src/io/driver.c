@@ -167,7 +167,10 @@ static void lose_stream(struct coord_session *s, const char *why)
 
 static void follow_verdict(struct coord_session *s, enum way_verdict verdict, const char *why)
 {
-    struct client_event again = {.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link, .again = true};
+    struct client_event again = {.kind = CLIENT_EVENT_LINK_DOWN,
+                                 .link = s->link,
+                                 .again = true,
+                                 .address = s->way.target->address};
     if (verdict == WAY_AGAIN)
         session_step(s, &again);
     else if (verdict == WAY_FAILS)

@@ -211,6 +211,15 @@ void leader_search_forwarded(struct leader_search *f, const char *address)
     (void)endpoint_find(f, address, &f->asked);
 }
 
+/* A stream for a proxy may have been forwarded to a leader at another address. */
+void leader_search_again(struct leader_search *f, const char *address)
+{
+    uint32_t to = 0;
+    if (address != NULL && endpoint_learn(f, address, &to))
+        f->current = to;
+    f->asked = f->current;
+}
+
 uint32_t leader_search_timeout_ms(const struct leader_search *f)
 {
     return f->timeout_ms << f->endpoints[f->asked].doublings_count;

@@ -61,6 +61,8 @@ static inline const char *leader_search_address(const struct leader_search *f)
 
 /* The stream to the current server goes through the member at this address. */
 void leader_search_forwarded(struct leader_search *f, const char *address);
+/* The stream is replaced by one to this address; NULL: to the current server. */
+void leader_search_again(struct leader_search *f, const char *address);
 /* How long the current server gets to answer. */
 uint32_t leader_search_timeout_ms(const struct leader_search *f);
 

@@ -174,7 +174,7 @@ static void dispatch(struct client_session *s, const struct client_event *event)
         if (s->parting)
             client_part_over(s);
         else if (s->link != CLIENT_LINK_NONE && event->again)
-            client_link_again(s);
+            client_link_again(s, event->address);
         else if (s->link != CLIENT_LINK_NONE)
             client_link_lost(s, CLIENT_SESSION_REFUSED_MS);
         break;

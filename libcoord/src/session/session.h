@@ -123,7 +123,7 @@ enum client_event_kind {
     CLIENT_EVENT_LOOK,      /* only the time has changed, and input may be waiting */
     CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury;
                                .address of the standby that forwards it, or NULL */
-    CLIENT_EVENT_LINK_DOWN, /* .link: it ended, or could not be made; .again */
+    CLIENT_EVENT_LINK_DOWN, /* .link: it ended, or could not be made; .again, with .address */
     CLIENT_EVENT_MESSAGE,   /* .link, .bytes: one SessionReply */
     CLIENT_EVENT_KEEPALIVE, /* .status, .stamp: a BeatAnswer of this session; or of a
                                redirect, NOT_LEADER, .address (may be NULL) */
@@ -169,7 +169,7 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    bool again; /* there is a better way to the same server, so it is tried again at once */
+    bool again; /* there is a better way to the server at .address (NULL: the same server) */
     bool
         greeted; /* with TIME: a forwarder has taken the stream, and the leader has yet to answer */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives

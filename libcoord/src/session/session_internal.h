@@ -238,7 +238,7 @@ void client_gone(struct client_session *s);
 void client_link_up(struct client_session *s, const struct client_event *event);
 /* The stream is of no use: `avoid_ms` without this server. */
 void client_link_lost(struct client_session *s, int64_t avoid_ms);
-void client_link_again(struct client_session *s);
+void client_link_again(struct client_session *s, const char *address);
 void client_link_drop(struct client_session *s);
 /* Replaces the learned addresses if the list is later than the last one. */
 void client_link_members(struct client_session *s, const Coord__V1__MemberList *list);

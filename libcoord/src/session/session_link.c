@@ -61,8 +61,9 @@ void client_link_lost(struct client_session *s, int64_t avoid_ms)
     connect_or_pause(s, leader_search_lost(&s->search, s->now_ns, avoid_ms));
 }
 
-void client_link_again(struct client_session *s)
+void client_link_again(struct client_session *s, const char *address)
 {
+    leader_search_again(&s->search, address);
     unlink_stream(s);
     connect_to_current(s);
 }

@@ -248,8 +248,9 @@ static void follow_verdict(struct holder *h, enum way_verdict verdict)
     if (verdict == WAY_FAILS)
         drop(h);
     if (verdict != WAY_STAYS)
-        step(h,
-             (struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .again = verdict == WAY_AGAIN});
+        step(h, (struct client_event){.kind = CLIENT_EVENT_LINK_DOWN,
+                                      .again = verdict == WAY_AGAIN,
+                                      .address = h->way.target->address});
 }
 
 static enum way_reach reach_of(const struct line *l)
