@@ -75,7 +75,7 @@ static bool is_sound(const struct sim *s, const struct server *leader, const str
     return server_is_up(n) && !server_is_paused(n) && !n->disk_full && !n->view.lost &&
            n->view.leader == leader->id && n->disk.durable.promised == leader->view.ballot &&
            (n->disk.committing == 0 || s->now_ns - n->disk_spoke_ns < lease_ns(&s->swarm) / 3) &&
-           n->view.last_slot + s->swarm.log_keep_entries >= leader->view.applied &&
+           n->view.last_slot + s->swarm.log_keep_entries >= leader->view.last_slot &&
            n->view.chosen >= leader->view.floor &&
            net_reaches(&s->net, n->index, leader->index) &&
            net_reaches(&s->net, leader->index, n->index);
