@@ -76,8 +76,7 @@ static bool is_sound(const struct sim *s, const struct server *leader, const str
            n->view.leader == leader->id && n->disk.durable.promised == leader->view.ballot &&
            (n->disk.committing == 0 || s->now_ns - n->disk_spoke_ns < lease_ns(&s->swarm) / 3) &&
            n->view.last_slot + s->swarm.log_keep_entries >= leader->view.last_slot &&
-           n->view.chosen >= leader->view.floor &&
-           net_reaches(&s->net, n->index, leader->index) &&
+           n->view.chosen >= leader->view.floor && net_reaches(&s->net, n->index, leader->index) &&
            net_reaches(&s->net, leader->index, n->index);
 }
 
@@ -95,13 +94,16 @@ void check_stall(struct sim *s, const struct server *n)
     bool is_judged = is_quick(&s->swarm, 3) && !server_is_paused(n) && !loses_messages(s);
     uint32_t sound = 0;
 
-    if (!n->view.serving)
+    if (!n->view.serving) {
+        s->servers[n->index].unjudged_ns = s->now_ns;
         return;
+    }
     for (uint32_t i = 0; i < s->servers_count; i++) {
         struct server *other = &s->servers[i];
         if (!is_judged || other == n || !is_sound(s, n, other))
             other->troubled_ns = s->now_ns;
-        sound |= (uint32_t)(s->now_ns - other->troubled_ns > most_ns) << other->id;
+        sound |= (uint32_t)(s->now_ns - ns_max(other->troubled_ns, n->unjudged_ns) > most_ns)
+                 << other->id;
     }
     if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns && is_majority(s, sound))
         journal_fail(&s->journal, VERDICT_LIVENESS,

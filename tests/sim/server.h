@@ -85,6 +85,7 @@ struct server {
     int64_t stalled_until_ns[SERVER_FILES]; /* by file */
     int64_t disk_spoke_ns; /* when its log last said something, or was owed nothing */
     int64_t troubled_ns;   /* when it last was no sound follower of the leader (check_stall.c) */
+    int64_t unjudged_ns;   /* when it last did not serve, so that nobody judged its followers */
     struct {
         int64_t since_ns, until_ns, each_ns; /* of its log */
     } slow_syncs;
