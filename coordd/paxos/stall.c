@@ -54,12 +54,14 @@ bool stall_is_stuck(const struct paxos *p, uint32_t place)
            peer->fitness == FITNESS_DISK_FULL;
 }
 
+/* One that lags has had no chance to show that it is quick again. */
 bool stall_is_slow(const struct paxos *p, uint32_t place)
 {
-    const struct stall_peer *stall = &p->leader.peers[place].stall;
+    const struct leader_peer *peer = &p->leader.peers[place];
+    bool is_forgiven = peer->held >= p->acceptor.chosen &&
+                       p->now_ns - peer->stall.stored_ns >= ms_to_ns(STALL_SLOW_MS);
 
-    return stall_is_stuck(p, place) ||
-           (stall->was_slow && p->now_ns - stall->stored_ns < ms_to_ns(STALL_SLOW_MS));
+    return stall_is_stuck(p, place) || (peer->stall.was_slow && !is_forgiven);
 }
 
 /* ---- judging ---- */

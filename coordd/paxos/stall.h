@@ -15,7 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { STALL_SLOW_MS = 10 * 1000 }; /* one slow write counts for so long, or until the next */
+/* One slow write counts until the next, or for so long if the follower is up to date. */
+enum { STALL_SLOW_MS = 10 * 1000 };
 
 struct stall_peer {
     int64_t owed_ns;   /* since then it has had entries, and stored none; NEVER_NS: it has none */
