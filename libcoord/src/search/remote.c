@@ -78,6 +78,8 @@ void remote_close_if_unused(struct remote *r)
 {
     if (r->users_count == 0)
         remote_hang_up(r, 0);
+    else if (r->users_count == r->errands_count) /* a standby would go on forwarding that stream */
+        (void)search_order(r, SEARCH_END_BEATS);
 }
 
 struct search_order *remote_begin_errand(struct remote *r, enum errand errand)

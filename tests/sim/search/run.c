@@ -121,8 +121,13 @@ static void check_settled(struct fleet *f)
     check_served(f, "in a healthy cell");
     for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++) {
         uint32_t count = 0;
-        for (uint32_t i = 0; i < ADDRESSES_COUNT; i++)
-            count += h->servers[i].lines[0] != NULL;
+        for (const struct holder_server *s = h->servers; s < h->servers + ADDRESSES_COUNT; s++) {
+            count += s->lines[0] != NULL;
+            if (s->beats != NULL && &s->remote != h->way.server && !s->remote.is_proxy)
+                journal_fail(&f->journal, VERDICT_LIVENESS,
+                             "client %" PRIu32 " has left a stream of KeepAlives at %s", h->index,
+                             s->remote.address);
+        }
         if (!f->plan.has_balancer && h->kind != HOLDER_WAITS &&
             (h->way.server != h->way.target || count != 2))
             journal_fail(&f->journal, VERDICT_LIVENESS,
