@@ -134,8 +134,8 @@ static int64_t move_delay_ms(uint64_t sessions_count)
 
 static void test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd(void)
 {
-    CU_ASSERT(move_delay_ms(1) <= 1010);
-    CU_ASSERT(move_delay_ms(10000) > 1010);
+    CU_ASSERT(move_delay_ms(1) <= 1030);
+    CU_ASSERT(move_delay_ms(10000) > 1030);
     CU_ASSERT(move_delay_ms(UINT64_MAX) <= 121000);
 }
 

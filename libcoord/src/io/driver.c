@@ -152,6 +152,7 @@ static bool next(struct coord_session *s, struct client_event *ret)
         .link = s->link,
         .alone = s->alone,
         .proxied = s->link_made && s->way.is_proxied,
+        .in_crowd = s->way.is_patient,
         .address = s->link_made && s->way.is_by_standby ? s->way.server->address : NULL,
     };
     s->link_made = s->link_failed = false;

@@ -112,7 +112,7 @@ void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_
         member->probes_count = 0;
         member->probe_ns = s->now_ns + ms_to_ns(PROBE_MS);
         if (s->sessions_count > 0)
-            member->probe_ns += standby_delay_ns(s);
+            member->probe_ns += standby_move_delay_ns(s);
     }
     member->forwarded_ns = s->now_ns;
     member->failed_ns = 0;

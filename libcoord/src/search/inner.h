@@ -64,6 +64,8 @@ void probe_tick(struct remote *member);
 /* standby.c */
 /* A random time by which to put off a dial that the whole crowd makes. */
 int64_t standby_delay_ns(struct client_search *s);
+/* The same for the move to a new leader. */
+int64_t standby_move_delay_ns(struct client_search *s);
 bool standby_is_in_crowd(const struct client_search *s);
 void standby_attached(struct way *w, const struct way_lease *lease);
 /* NEVER_NS: the client keeps none. */

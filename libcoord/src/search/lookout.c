@@ -269,6 +269,7 @@ static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
     }
     hang_up(s, l);
     begin_pause(s, l);
+    l->delay_ns *= SPREAD_PART; /* the whole crowd is attaching now */
 }
 
 /* The client keeps its last connection to a follower, because that may still bring the news. */

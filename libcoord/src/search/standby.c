@@ -10,6 +10,7 @@ enum {
     LASTING_MS = 2000, /* a shorter session needs no standby */
     SPREAD_MS_PER_CLIENT = 10,
     SPREAD_MS_MAX = 120000,
+    MOVE_SPREADS = 3, /* one server takes these handshakes, and no lease depends on them */
     CROWD_MS = 1000, /* from this spread on, a follower may be too busy to greet a stream in time */
     ELECTION_PART = 8,        /* of the lease: the longest wait at a follower that has no leader */
     LEADERLESS_GAP_MS = 1500, /* a later report of no leader begins a new wait */
@@ -29,6 +30,12 @@ void search_set_crowd(struct client_search *s, uint64_t sessions_count)
 int64_t standby_delay_ns(struct client_search *s)
 {
     return (int64_t)prng_below(&s->prng, (uint64_t)s->spread_ns + 1);
+}
+
+int64_t standby_move_delay_ns(struct client_search *s)
+{
+    int64_t most_ns = ns_min(MOVE_SPREADS * s->spread_ns, ms_to_ns(SPREAD_MS_MAX));
+    return (int64_t)prng_below(&s->prng, (uint64_t)most_ns + 1);
 }
 
 bool standby_is_in_crowd(const struct client_search *s)

@@ -228,7 +228,8 @@ void way_turned_away(const struct way *w)
  * load. */
 void way_silent(const struct way *w, int64_t since_ns)
 {
-    if (w->is_by_standby && w->begins && w->server->connections[0].heard_ns > since_ns)
+    if (w->is_by_standby && (w->begins || w->is_patient) &&
+        w->server->connections[0].heard_ns > since_ns)
         return;
     remote_doubt(w->server, w->connection, since_ns);
     remote_failed(w->server);

@@ -121,7 +121,8 @@ struct client_session_config {
 enum client_event_kind {
     CLIENT_EVENT_TIME,      /* .late_ns; what has arrived was handed over before */
     CLIENT_EVENT_LOOK,      /* only the time has changed, and input may be waiting */
-    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury;
+    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury,
+                               .in_crowd;
                                .address of the standby that forwards it, or NULL */
     CLIENT_EVENT_LINK_DOWN, /* .link: it ended, or could not be made; .again, with .address */
     CLIENT_EVENT_MESSAGE,   /* .link, .bytes: one SessionReply */
@@ -169,6 +170,9 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
+    /* A standby forwards the link, and a crowd attaches with it. The standby ends the stream if the
+     * leader changes, so silence probably means that the leader is busy. */
+    bool in_crowd;
     bool again; /* there is a better way to the server at .address (NULL: the same server) */
     bool
         greeted; /* with TIME: a forwarder has taken the stream, and the leader has yet to answer */

@@ -107,6 +107,7 @@ void client_link_up(struct client_session *s, const struct client_event *event)
         return;
     s->link = CLIENT_LINK_BEGINNING;
     s->proxied = event->proxied;
+    s->in_crowd = event->in_crowd;
     if (event->address != NULL)
         leader_search_forwarded(&s->search, event->address);
     s->has_jury = event->of_jury;
@@ -139,10 +140,11 @@ void client_link_attached(struct client_session *s)
 
 enum { JURY_BEAT_TIMEOUT_PART = 4 }; /* of the lease */
 
-/* A jury has no other server to turn to, and its next link costs five streams and a block. */
+/* A jury has no other server to turn to, and its next link costs five streams and a block. In a
+ * crowd, each new Attach would delay the answers to all others. */
 static int64_t beat_timeout_ns(const struct client_session *s)
 {
-    if (s->has_jury)
+    if (s->has_jury || s->in_crowd)
         return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
                                                 JURY_BEAT_TIMEOUT_PART));
     return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
@@ -271,6 +273,8 @@ static void beat(struct client_session *s)
         retry_ms = client_link_patience_ms(s, CLIENT_SESSION_BEAT_RETRY_MS,
                                            CLIENT_SESSION_BEAT_RETRY_PART);
     }
+    if (s->in_crowd)
+        retry_ms = beat_timeout_ns(s) / NS_PER_MS / 2;
     s->beat_last_ns = s->now_ns;
     s->beat_at_ns = s->now_ns + ms_to_ns(retry_ms);
     client_wire_beat(s);

@@ -228,6 +228,7 @@ static void step(struct holder *h, struct client_event event)
             event = (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
                                           .alone = h->is_alone,
                                           .proxied = h->way.is_proxied,
+                                          .in_crowd = h->way.is_patient,
                                           .address =
                                               h->way.is_by_standby ? h->way.server->address : NULL};
         h->link_is_new = false;

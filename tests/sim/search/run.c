@@ -20,7 +20,7 @@ enum {
     HANDSHAKE_US_MAX = 6500,      /* P-384 */
     SCALED_CLIENTS = 60,          /* these stand for a crowd ... */
     SCALED_HANDSHAKE_US = 283000, /* ... of 10,000 */
-    SPREAD_MS_PER_CLIENT = 10,    /* as in standby.c */
+    SPREAD_MS_PER_CLIENT = 30,    /* of a move, as in standby.c */
     SPREAD_MS_MAX = 120000,
 };
 
