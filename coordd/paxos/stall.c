@@ -58,10 +58,10 @@ bool stall_is_stuck(const struct paxos *p, uint32_t place)
 bool stall_is_slow(const struct paxos *p, uint32_t place)
 {
     const struct leader_peer *peer = &p->leader.peers[place];
-    bool is_forgiven = peer->held >= p->acceptor.chosen &&
-                       p->now_ns - peer->stall.stored_ns >= ms_to_ns(STALL_SLOW_MS);
+    int64_t slow_ms = peer->held >= p->acceptor.chosen ? STALL_SLOW_MS : STALL_LAGGING_MS;
 
-    return stall_is_stuck(p, place) || (peer->stall.was_slow && !is_forgiven);
+    return stall_is_stuck(p, place) ||
+           (peer->stall.was_slow && p->now_ns - peer->stall.stored_ns < ms_to_ns(slow_ms));
 }
 
 /* ---- judging ---- */

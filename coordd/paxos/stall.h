@@ -15,8 +15,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* One slow write counts until the next, or for so long if the follower is up to date. */
-enum { STALL_SLOW_MS = 10 * 1000 };
+/* One slow write counts until the next, or for so long. The second time is for a follower that
+ * lags. It ends too, because only another leader may be able to bring that follower up to date. */
+enum { STALL_SLOW_MS = 10 * 1000, STALL_LAGGING_MS = 30 * 1000 };
 
 struct stall_peer {
     int64_t owed_ns;   /* since then it has had entries, and stored none; NEVER_NS: it has none */
