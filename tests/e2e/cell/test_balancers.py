@@ -1,20 +1,14 @@
 #!/usr/bin/env python3
-"""Clients that reach the cell only through haproxy or nginx, configured as for release 0.4.0.
+"""Clients that reach the cell only through haproxy or nginx, which pass on TCP or HTTP/2.
 The clients of all balancers live through the same events of one cell."""
 
 import re
 
-from support import cell, machines, secure
-from support.balancers import Haproxy, Nginx, configuration
+from support import cell, machines
+from support.balancers import HAPROXY_HTTP2, HAPROXY_TCP, NGINX_HTTP2, NGINX_TCP, Haproxy, Nginx
 
-
-def haproxy_http2():
-    return re.sub(r" +bind .*\n +mode tcp\n", configuration("haproxy, HTTP/2"),
-                  configuration("haproxy, TCP"))
-
-
-def unchecked(text):
-    return re.sub(r".*(tcp-check|default-server check).*\n", "", text)
+TCP = (Haproxy, "haproxy, TCP", HAPROXY_TCP), (Nginx, "nginx, TCP", NGINX_TCP)
+HTTP2 = (Haproxy, "haproxy, HTTP/2", HAPROXY_HTTP2), (Nginx, "nginx, HTTP/2", NGINX_HTTP2)
 
 
 class Balancers(cell.unittest.TestCase):
@@ -53,36 +47,15 @@ class Balancers(cell.unittest.TestCase):
         self.pass_locks_on("a killed leader")
 
     def test_locks_and_watches_survive_behind_every_balancer(self):
-        tcp, http2 = configuration("haproxy, TCP"), haproxy_http2()
-        self.begin(cell.Cell(3),
-                   (Haproxy, "haproxy, TCP", tcp),
-                   (Haproxy, "haproxy, HTTP/2", http2),
-                   (Haproxy, "haproxy, TCP, round robin", unchecked(tcp)),
-                   (Haproxy, "haproxy, HTTP/2, round robin", unchecked(http2)),
-                   (Nginx, "nginx, TCP", configuration("nginx, TCP")),
-                   (Nginx, "nginx, HTTP/2", configuration("nginx, HTTP/2")))
+        self.begin(cell.Cell(3), *TCP, *HTTP2)
         self.live_through_events()
-
-    def test_tls_is_passed_through(self):
-        own = secure.Secured(3, options=cell.STEADY)
-        user = own.certs.user("probe")
-        (user / "probe.pem").write_text((user / "cert.pem").read_text()
-                                        + (user / "key.pem").read_text())
-        check = configuration("haproxy, TLS").replace("/etc/haproxy", str(user))
-        checked = configuration("haproxy, TCP").replace("    server a", check + "    server a")
-        self.begin(own, (Haproxy, "haproxy", checked), (Nginx, "nginx", configuration("nginx, TCP")))
-        self.cell.ok("step-down")
-        self.pass_locks_on("a hand-over")
 
     def test_each_cell_of_a_process_is_found_at_its_own_leader(self):
         own = self.enterContext(machines.Machines(("shop", "search"), 3, ("--wal-mib", "1", *cell.STEADY)))
         if own["search"].leader().id == own["shop"].leader().id:
             own["search"].ok("step-down")
-        tcp = configuration("haproxy, TCP")
-        named = re.sub(r".*send-binary 000047.*\n.*\n", configuration("haproxy, several cells"), tcp)
         self.cell = own["search"]
-        self.all = [self.enterContext(Haproxy(self.cell, name, text))
-                    for name, text in (("haproxy", named), ("haproxy, round robin", unchecked(tcp)))]
+        self.all = [self.enterContext(kind(self.cell, name, text)) for kind, name, text in TCP]
         for balancer in self.all:
             balancer.start()
             balancer.connect("refuse", 2)
@@ -91,26 +64,21 @@ class Balancers(cell.unittest.TestCase):
         self.pass_locks_on("a hand-over")
 
     def test_short_idle_timeouts_cost_no_session(self):
-        kinds = ((Haproxy, "haproxy, TCP", configuration("haproxy, TCP")),
-                 (Haproxy, "haproxy, HTTP/2", haproxy_http2()),
-                 (Nginx, "nginx, TCP", configuration("nginx, TCP")),
-                 (Nginx, "nginx, HTTP/2", configuration("nginx, HTTP/2")))
         self.begin(cell.Cell(3, options=cell.STEADY),
-                   *((kind, name, re.sub(r" 1m\b", " 1s", text)) for kind, name, text in kinds))
+                   *((kind, name, re.sub(r" 1m\b", " 1s", text)) for kind, name, text in (*TCP, *HTTP2)))
         cell.stays(lambda: all(b.client.process.poll() is None for b in self.all),
                    cell.sized(4, 30), "the clients run")
         self.pass_locks_on("idle timeouts")
 
     def test_more_sessions_than_a_connection_has_streams(self):
-        self.begin(cell.Cell(3, options=cell.STEADY), (Haproxy, "haproxy", haproxy_http2()),
-                   (Nginx, "nginx", configuration("nginx, HTTP/2")), sessions=150)
+        self.begin(cell.Cell(3, options=cell.STEADY), *HTTP2, sessions=150)
         self.cell.ok("step-down")
         self.pass_locks_on("a hand-over")
 
     def test_a_stream_that_stays_with_a_stopped_leader_is_left(self):
         """Without trust in clocks, only the separate stream has its KeepAlives answered."""
         own = self.cell = self.enterContext(cell.Cell(3, options=("--trust-clocks", "0", "--lease-ms", cell.sized("3000", "350"))))
-        balancer = self.enterContext(Haproxy(own, "haproxy", unchecked(haproxy_http2())))
+        balancer = self.enterContext(Haproxy(own, "haproxy", HAPROXY_HTTP2))
         self.all, old = [balancer], own.leader()
         balancer.start()
         for server in own.followers():

@@ -4,6 +4,7 @@
 Holders with the default lease, short commands and a watcher use a cell with TLS on four routes at once: directly, through
 the manual's nginx and haproxy, and through the gateway."""
 
+import filecmp
 import json
 import os
 import resource
@@ -73,6 +74,15 @@ class Drill(hosts.Hosts):
     def holders(self):
         return {lock["path"]: [holder["session"] for holder in lock["holders"]] for lock in self.look("locks /held")["locks"]}
 
+    def pids(self, machines):
+        return {(self.folder / host / "pid").read_text() for host in machines}
+
+    def assert_installed(self, machines):
+        for seat, host in enumerate(machines, 1):
+            for file in (self.folder / f"prod/member-{seat}").iterdir():
+                self.assertTrue(filecmp.cmp(file, self.folder / host / "etc" / file.name, shallow=False), file)
+            self.assertEqual(list((self.folder / host).glob("member-*")), [])
+
     def nobody_has_failed(self):
         problems = {route.name: route.problems() for route in self.routes}
         if any(problems.values()):
@@ -90,7 +100,9 @@ class Drill(hosts.Hosts):
     # ---- the jobs ----
 
     def upgrade(self):
+        before = self.pids("abcde")
         self.follow("Upgrade")
+        self.assertEqual(before & self.pids("abcde"), set())
         self.assertEqual(list(self.folder.glob("?/old")), [])
 
     def go_back(self):
@@ -100,8 +112,10 @@ class Drill(hosts.Hosts):
             self.assertTrue(os.path.samefile(f"/proc/{pid}/exe", release.LAST.coordd), host)
         self.assertTrue((self.folder / "old").exists(), "coordctl has gone back too")
 
-    def restart(self):
+    def restart(self, machines):
+        before = self.pids(machines)
         self.follow("Restart the servers")
+        self.assertEqual(before & self.pids(machines), set())
 
     def change_a_setting(self):
         self.follow("Roll out the files")
@@ -110,22 +124,28 @@ class Drill(hosts.Hosts):
             self.names[f"{host} /var/lib/coord/cells"] = str(self.folder / host / "cells")
         self.sh("echo 'cells_dir = /proc/self/cwd/cells' >>prod/coordd.conf")
         self.follow("Change a setting")
-        self.restart()
+        self.assertIn("backup_keep = 48", (self.folder / "e/etc/coordd.conf").read_text())
+        self.restart("abcde")
 
     def renew(self):
+        before = (self.folder / "a/etc/cert.pem").read_text()
         self.follow("Renew the certificates")
+        self.assertNotEqual((self.folder / "a/etc/cert.pem").read_text(), before)
+        self.assert_installed("abcde")
 
     def replace_a_disk(self):
         self.follow("Replace a lost disk")
+        self.sh("coordctl member ls", "6 voter c:7400 ...seat 3...")
 
     def shrink(self):
         self.use("abc")
         self.follow("Shrink a cell")
+        self.assert_installed("abc")
 
     def restart_three(self):
         """The fewer servers, the quicker all have been down."""
         with mock.patch.dict(self.names, {"in a b c d e": "in a b c"}):
-            self.restart()
+            self.restart("abc")
 
     def grow(self):
         for host, seat in ("d", 4), ("e", 5):
@@ -135,6 +155,7 @@ class Drill(hosts.Hosts):
 
     def replace_a_machine(self):
         self.follow("Replace a machine")
+        self.sh("coordctl member ls", "... voter f:7400 ...seat 5...")
         self.use("abcdf")
         self.names["e.example"] = self.names["f.example"]  # in the later recipes, f is the fifth host
         (self.folder / "machines/e.example").unlink()
@@ -147,7 +168,7 @@ class Drill(hosts.Hosts):
     def stop_the_neighbour(self):
         self.on_each("abcdf", "coordd cell stop --dir /var/lib/coord/cells/search")
         cell.stays(self.nobody_has_failed, CHECKS_S, "all are served")
-        self.restart()  # so that the holders need the balancers again
+        self.restart("abcdf")  # so that the holders need the balancers again
 
     def look_without_a_majority(self):
         for host in "abc":

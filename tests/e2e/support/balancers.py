@@ -9,15 +9,26 @@ import signal
 import socket
 import subprocess
 
-from support import cell
+from support import cell, outside
 
 OUTSIDER = os.path.join(cell.HELPERS, "outsider")
-MANUAL = pathlib.Path(cell.ROOT, "tests/e2e/cell/balancers_0.4.md").read_text(encoding="utf-8")
 PATH = os.environ["PATH"] + ":/usr/sbin"
-
-
-def configuration(heading):
-    return re.search(rf"## {heading}\n.*?```\w+\n(.*?)```", MANUAL, re.S)[1]
+NGINX_TCP = outside.recipe("nginx")
+# Without the health check, because these cells serve no metrics.
+HAPROXY_TCP = re.sub(r" +(option httpchk|default-server) .*\n", "", outside.recipe("haproxy"))
+# The manual needs no HTTP/2 proxy, but a service mesh is one.
+HAPROXY_HTTP2 = HAPROXY_TCP.replace("\n    mode tcp\n", " proto h2\n    mode http\n    default-server proto h2\n")
+NGINX_HTTP2 = """
+http {
+    upstream coord { server 10.0.0.1:7400; server 10.0.0.2:7400; server 10.0.0.3:7400; }
+    server {
+        listen 10.0.0.9:7400 http2;
+        client_max_body_size 0;
+        location / { grpc_pass grpc://coord; grpc_connect_timeout 1s; grpc_read_timeout 1m; }
+    }
+}
+"""
+assert HAPROXY_HTTP2 != HAPROXY_TCP
 
 
 class Balancer(contextlib.ExitStack):

@@ -7,7 +7,7 @@ import time
 import unittest
 
 from support import cell, jute, memory_cell, relays
-from support.balancers import Haproxy, Nginx, configuration
+from support.balancers import HAPROXY_TCP, NGINX_HTTP2, Haproxy, Nginx
 from support.jute import Client, number, sized
 
 
@@ -68,8 +68,8 @@ class Failover(unittest.TestCase):
 
 
 class BehindBalancers(unittest.TestCase):
-    def relay_behind(self, own, kind, name):
-        balancer = self.enterContext(kind(own, name, configuration(name)))
+    def relay_behind(self, own, kind, text):
+        balancer = self.enterContext(kind(own, kind.__name__, text))
         balancer.start()
         relay = relays.Relay(own, "--init", "--endpoints", f"127.0.0.1:{balancer.port}")
         self.addCleanup(relay.kill)
@@ -81,7 +81,7 @@ class BehindBalancers(unittest.TestCase):
     def test_a_relay_that_reaches_no_member_directly_follows_the_leader(self):
         """nginx passes each call to the next server, and haproxy leaves a connection where it is."""
         own = self.enterContext(cell.Cell(3))
-        behind = [self.relay_behind(own, Nginx, "nginx, HTTP/2"), self.relay_behind(own, Haproxy, "haproxy, TCP")]
+        behind = [self.relay_behind(own, Nginx, NGINX_HTTP2), self.relay_behind(own, Haproxy, HAPROXY_TCP)]
         clients = [self.enterContext(Client(relay.port)) for relay in behind]
         own.leader().pause()
         began = time.monotonic()
