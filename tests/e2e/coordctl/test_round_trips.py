@@ -1,51 +1,20 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Short commands that begin at a follower take few round trips, and long ones move to the leader."""
 
-import contextlib
-import select
 import socket
-import subprocess
 import unittest
 
-from support import cell, metrics, outside, secure
+from support import batches, cell, metrics, secure
 
-QUIET_S = 0.03, 0.05, 0.1, 0.1, 0.15, 0.15, 0.15, 0.15
+# Connecting takes one round trip, and each batch another. The first asks for the cell's status. A lock then opens a session,
+# looks the node up while it acquires it, and releases it while it closes the session.
+COMMANDS = {"get /ready": (1, 1), "lock /job -- true": (1, 1, 2, 2), "lock --transient /a/b -- true": (1, 1, 2, 2)}
+TLS_HEAD_BYTES, TLS_HANDSHAKE, TLS_ENCRYPTED = 5, 22, 23
 
 
-def round_trips(own, words, quiet_s, silent_from=None, code=0):
-    """Runs coordctl through a proxy that withholds the servers' bytes until both sides are quiet. Each
-    delivery is a round trip, and so is each connection. A busy machine can only raise the count."""
-    with contextlib.ExitStack() as stack:
-        servers = {stack.enter_context(socket.create_server(("127.0.0.1", 0))): server
-                   for server in (own.followers()[0], own.leader())}
-        env = {**own.environment(), **outside.only(*(s.getsockname()[1] for s in servers))}
-        process = stack.enter_context(cell.spawn([cell.COORDCTL, *words], env=env, stdout=subprocess.DEVNULL))
-        count, peers, clients, withheld, is_silent = 0, {}, set(), {}, False
-        while process.poll() is None:
-            ready = select.select([*servers, *peers], [], [], quiet_s)[0]
-            count += bool(withheld) and not ready
-            with contextlib.suppress(ConnectionError):
-                while withheld and not ready:
-                    socket.socket.sendall(*withheld.popitem())
-                for source in ready:
-                    if source in servers:
-                        near, far = source.accept()[0], socket.create_connection(("127.0.0.1", servers[source].port))
-                        for end in near, far:
-                            stack.enter_context(end).setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                        peers.update({near: far, far: near})
-                        clients.add(near)
-                    elif not (data := source.recv(65536)):
-                        withheld.pop(source, None)
-                        peers.pop(peers.pop(source))
-                        break
-                    elif source in clients:
-                        is_silent |= silent_from is not None and silent_from in data
-                        peers[source].sendall(b"" if is_silent else data)
-                    else:
-                        withheld[peers[source]] = withheld.get(peers[source], b"") + data
-    if process.returncode != code:
-        raise AssertionError(f"{words}: exit code {process.returncode}")
-    return count + len(clients)
+def tls_record(file):
+    head = file.read(TLS_HEAD_BYTES)
+    return head + file.read(int.from_bytes(head[3:], "big"))
 
 
 class Secured(metrics.Watched, secure.Secured):
@@ -53,26 +22,37 @@ class Secured(metrics.Watched, secure.Secured):
 
 
 class RoundTrips(unittest.TestCase):
-    def check(self, own, handshake):
+    def check(self, own):
         own.wait_agree()
-        for command, bound in ("get /ready", 3), ("lock /job -- true", 5), ("lock --transient /a/b -- true", 5):
-            counts = []
-            for quiet_s in QUIET_S:
-                counts.append(round_trips(own, command.split(), quiet_s) - handshake)
-                if counts[-1] <= bound:
-                    break
-            self.assertEqual(min(counts), bound, (command, counts))
+        for command, sizes in COMMANDS.items():
+            proxy = batches.Proxy(own, sizes)
+            done = proxy.ctl(*command.split())
+            self.assertEqual((done.returncode, len(proxy.requests)), (0, sum(sizes)), (command, proxy.requests, done.stderr))
         self.assertEqual(own.json("locks")["locks"], [])
 
     def test_without_tls(self):
-        self.check(self.enterContext(cell.Cell(3, options=cell.STEADY)), handshake=0)
+        self.check(self.enterContext(cell.Cell(3, options=cell.STEADY)))
 
     def test_with_tls(self):
-        self.check(self.enterContext(Secured(3, options=cell.STEADY)), handshake=1)
+        self.check(self.enterContext(Secured(3, options=cell.STEADY)))
+
+    def test_tls_adds_one_round_trip(self):
+        """The server answers the client's first Hello with its own, and encrypts what follows. That is TLS 1.3 without a retry."""
+        own = self.enterContext(Secured(1))
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(cell.deadline(30))
+        self.enterContext(own.begin("--endpoints", f"127.0.0.1:{listener.getsockname()[1]}", "get", "/ready"))
+        client = self.enterContext(listener.accept()[0])
+        server = self.enterContext(socket.create_connection(("127.0.0.1", own.servers[0].port), cell.deadline(30)))
+        server.sendall(tls_record(self.enterContext(client.makefile("rb"))))
+        answer, kinds = self.enterContext(server.makefile("rb")), []
+        while TLS_ENCRYPTED not in kinds:
+            kinds.append(tls_record(answer)[0])
+        self.assertEqual(kinds.count(TLS_HANDSHAKE), 1)
 
     def test_lock_reports_a_cell_that_falls_silent_after_the_session_has_opened(self):
-        own = self.enterContext(cell.Cell(3, options=cell.STEADY))
-        round_trips(own, ["--deadline", "300ms", "lock", "/unheard"], 0.002, silent_from=b"/unheard", code=69)
+        proxy = batches.Proxy(self.enterContext(cell.Cell(3, options=cell.STEADY)), (1,), mute_from=b"/unheard")
+        self.assertEqual(proxy.ctl("--deadline", "300ms", "lock", "/unheard").returncode, 69)
 
     def test_a_long_job_leaves_the_follower(self):
         own = self.enterContext(Secured(3, options=cell.STEADY))
