@@ -11,7 +11,6 @@ from support.narrow import NarrowCell
 
 LARGE = 250_000
 TOGETHER = 4  # of them in one transaction, and so in one slot
-BUSY_REIGNS = 3  # that other work on the machine may begin
 
 
 class Narrow(unittest.TestCase):
@@ -44,8 +43,7 @@ class Narrow(unittest.TestCase):
         print(f"{written} writes of a megabyte")
         own.narrow(0)
         self.assertGreater(written, 3)
-        # With what was sent again and again there were more than twenty.
-        self.assertLessEqual(self.reigns(own), before + BUSY_REIGNS)
+        self.assertEqual(self.reigns(own), before)
 
     def test_a_state_arrives(self):
         size = cell.sized(3_000_000, 6_000_000)
