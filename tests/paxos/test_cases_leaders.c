@@ -447,6 +447,29 @@ static void test_election__a_slow_reader_does_not_stand_beside_a_rival(void)
     }
 }
 
+/* In an earlier term, the member may have held another value in that slot. */
+static void test_election__an_accepted_counts_only_for_its_own_ballot(void)
+{
+    struct cluster *c = cluster_new(3);
+    int leader = leader_of(c), follower = (leader + 1) % 3;
+    struct message accepted = {.kind = MESSAGE_ACCEPTED,
+                               .ballot = c->machines[leader].promised - (1 << 16),
+                               .held = c->machines[leader].applied_count + 1};
+
+    cluster_disk(c, follower, true);
+    cluster_disk(c, (leader + 2) % 3, true);
+    CU_ASSERT_TRUE(cluster_propose(c, leader, "x"));
+    cluster_run(c, 5);
+    cluster_feed(c, follower, leader, &accepted);
+    cluster_run(c, 5);
+    CU_ASSERT_FALSE(cluster_applied(c, leader, "x"));
+    accepted.ballot = c->machines[leader].promised;
+    cluster_feed(c, follower, leader, &accepted);
+    cluster_run(c, 5);
+    CU_ASSERT_TRUE(cluster_applied(c, leader, "x"));
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
     TEST(test_case_05__who_hands_over_keeps_no_lease),
     TEST(test_case_05__also_if_only_some_hear_of_it),
@@ -463,6 +486,7 @@ static const struct test_case cases[] = {
     TEST(test_case_21__a_leader_may_sleep_at_any_point_of_a_proposal),
     TEST(test_election__a_leader_that_wakes_up_does_not_depose_its_successor),
     TEST(test_case_21__a_candidate_may_sleep_at_any_point_of_an_election),
+    TEST(test_election__an_accepted_counts_only_for_its_own_ballot),
     TEST(test_election__a_late_member_does_not_depose_the_new_leader),
     TEST(test_election__a_slow_reader_does_not_stand_beside_a_rival),
 };

@@ -216,6 +216,30 @@ static void test_levels__an_old_program_gets_no_row_of_a_higher_level(void)
     }
 }
 
+static int accepts_for_old_count;
+
+static bool count_accepts_for_old(struct cluster *cluster, struct letter *l)
+{
+    (void)cluster;
+    accepts_for_old_count += l->to == 2 && l->message.kind == MESSAGE_ACCEPT;
+    return false;
+}
+
+/* The next entry may be one that the old program cannot read. */
+static void test_levels__an_old_program_is_sent_no_accept_once_the_level_is_stored(void)
+{
+    int leader = begin_mixed(LEVEL_ACCESS);
+
+    order(leader, PAXOS_EVENT_RAISE);
+    CU_ASSERT_EQUAL(ballot_configuration(c->machines[leader].promised), 0);
+    c->intercept = count_accepts_for_old;
+    cluster_propose_list(c, leader, paxos_members(core(leader)));
+    cluster_run(c, 100);
+    CU_ASSERT_EQUAL(paxos_members(core(leader))->level, LEVEL_LATEST);
+    CU_ASSERT_EQUAL(accepts_for_old_count, 0);
+    cluster_free(c);
+}
+
 /* A majority that stored the previous level does not count for the next one. */
 static void test_levels__a_list_keeps_its_level_until_a_quorum_has_stored_the_next(void)
 {
@@ -293,6 +317,7 @@ static const struct test_case cases[] = {
     TEST(test_levels__a_removed_founder_without_a_state_halts),
     TEST(test_levels__a_hold_spreads_and_lasts_until_the_level_rises),
     TEST(test_levels__an_old_program_gets_no_row_of_a_higher_level),
+    TEST(test_levels__an_old_program_is_sent_no_accept_once_the_level_is_stored),
     TEST(test_levels__a_list_keeps_its_level_until_a_quorum_has_stored_the_next),
     TEST(test_levels__a_released_hold_does_not_return_with_an_absent_member),
     TEST(test_levels__an_outdated_hello_that_arrives_last_is_corrected),
