@@ -195,7 +195,7 @@ static void wait_with(struct bench *b, int64_t ms, bool answer_beats)
         CHECK(spins < 3); /* it must not ask for a time that has come */
         b->now_ns = ns_max(b->now_ns, b->wake_at_ns);
         int beats_count = b->beats_count;
-        step(b, (struct client_event){.kind = CLIENT_EVENT_TIME});
+        step(b, (struct client_event){.kind = CLIENT_EVENT_TIME, .greeted = b->is_greeted});
         if (answer_beats && b->beats_count != beats_count)
             bench_beat(b, ERR_OK);
     }
@@ -231,6 +231,7 @@ void bench_up(struct bench *b)
                                   .link = b->link,
                                   .alone = b->alone,
                                   .proxied = b->proxied,
+                                  .in_crowd = b->in_crowd,
                                   .address = b->forwarder,
                                   .of_jury = b->of_jury});
 }

@@ -61,6 +61,8 @@ struct bench {
     uint64_t next_token;
     bool alone;            /* on the connections that bench_up makes */
     bool proxied;          /* likewise */
+    bool in_crowd;         /* likewise */
+    bool is_greeted;       /* with each TIME */
     const char *forwarder; /* of the next link, or NULL */
     bool of_jury;          /* likewise */
     bool in_order;         /* of the writes that are submitted */

@@ -172,6 +172,48 @@ static void test_session_patience__with_a_long_lease_it_is_what_it_is_at_most(vo
     bench_release(b);
 }
 
+static void lose_leader_in_crowd(void)
+{
+    bench_open(b);
+    bench_down(b);
+    b->in_crowd = true;
+    bench_up(b);
+}
+
+static void assert_link_is_left_after(int64_t ms)
+{
+    bench_clear(b);
+    bench_wait_ms(b, ms - 1);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 0);
+    bench_wait_ms(b, 1);
+    CU_ASSERT_EQUAL(b->connects_count, 1);
+    bench_release(b);
+}
+
+static void test_session_patience__an_attach_in_a_crowd_waits_longer_at_a_server_that_lives(void)
+{
+    lose_leader_in_crowd();
+    assert_link_is_left_after(BENCH_TTL_MS / 4);
+    lose_leader_in_crowd();
+    b->is_greeted = true;
+    assert_link_is_left_after(BENCH_TTL_MS / 2);
+}
+
+static void test_session_patience__keepalives_wait_longer_only_while_a_crowd_attaches(void)
+{
+    lose_leader_in_crowd();
+    bench_begun(b, ERR_OK);
+    assert_link_is_left_after(BENCH_TTL_MS / 2);
+    for (int renewals = 0; renewals <= 3; renewals++) {
+        lose_leader_in_crowd();
+        bench_begun(b, ERR_OK);
+        bench_beat(b, ERR_OK);
+        bench_beating_ms(b, renewals * BENCH_TTL_MS / 3);
+        assert_link_is_left_after(
+            BENCH_TTL_MS / 3 + (renewals < 3 ? BENCH_TTL_MS / 4 : CLIENT_SESSION_BEAT_TIMEOUT_MS));
+    }
+}
+
 static void test_session_patience__between_a_jurys_links_keepalives_go_on(void)
 {
     for (int of_jury = 0; of_jury < 2; of_jury++) {
@@ -231,6 +273,8 @@ int main(int argc, char **argv)
         TEST(test_session_patience__it_moves_to_the_leader_behind_its_forwarder),
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
+        TEST(test_session_patience__an_attach_in_a_crowd_waits_longer_at_a_server_that_lives),
+        TEST(test_session_patience__keepalives_wait_longer_only_while_a_crowd_attaches),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
         TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),

@@ -156,6 +156,20 @@ static void test_standby__it_is_used_through_an_election_but_not_for_longer(void
     CU_ASSERT(search.now_ns - began_ns <= ms_to_ns(TTL_MS / 8 + 600));
 }
 
+static void test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake(void)
+{
+    for (uint64_t sessions_count = 99; sessions_count <= 100; sessions_count++) {
+        begin(false, sessions_count);
+        CU_ASSERT_FALSE(way.is_patient);
+        pass_ms(TTL_MS);
+        change_leader();
+        CU_ASSERT_EQUAL(way.is_patient, sessions_count == 100);
+        way_end(&way);
+        way_begin(&way, standby()); /* which has become the leader */
+        CU_ASSERT(!way.is_forwarded && way.is_patient == (sessions_count == 100));
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -165,6 +179,7 @@ int main(int argc, char **argv)
         TEST(test_standby__it_is_given_up_while_descriptors_are_scarce),
         TEST(test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd),
         TEST(test_standby__it_is_used_through_an_election_but_not_for_longer),
+        TEST(test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake),
     };
     int result = run_suite("standby", cases, sizeof cases / sizeof cases[0], argc, argv);
     search_release(&search);

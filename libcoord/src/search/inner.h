@@ -66,7 +66,8 @@ void probe_tick(struct remote *member);
 int64_t standby_delay_ns(struct client_search *s);
 /* The same for the move to a new leader. */
 int64_t standby_move_delay_ns(struct client_search *s);
-bool standby_is_in_crowd(const struct client_search *s);
+/* A stream to it needs no handshake, but may wait behind those of many other clients. */
+bool standby_has_crowd(const struct remote *r);
 void standby_attached(struct way *w, const struct way_lease *lease);
 /* NEVER_NS: the client keeps none. */
 int64_t standby_wanted_from(const struct client_search *s);
@@ -76,6 +77,8 @@ bool standby_is_ready(const struct remote *r);
 struct remote *standby_choose(const struct remote *member);
 /* The member has had no leader for so long. Returns whether the client still stays with it. */
 bool standby_awaits_leader(struct remote *r, int64_t waited_ms);
+/* The same for a session's server, which has just said so. */
+bool standby_keeps_session(const struct way *w);
 /* It has said so a moment ago. */
 bool standby_is_leaderless(const struct remote *r);
 

@@ -13,6 +13,7 @@ enum {
     MOVE_SPREADS = 3, /* one server takes these handshakes, and no lease depends on them */
     CROWD_MS = 1000, /* from this spread on, a follower may be too busy to greet a stream in time */
     ELECTION_PART = 8,        /* of the lease: the longest wait at a follower that has no leader */
+    ELECTIONS_PART = 4,       /* likewise, at all of them together */
     LEADERLESS_GAP_MS = 1500, /* a later report of no leader begins a new wait */
 };
 
@@ -38,9 +39,10 @@ int64_t standby_move_delay_ns(struct client_search *s)
     return (int64_t)prng_below(&s->prng, (uint64_t)most_ns + 1);
 }
 
-bool standby_is_in_crowd(const struct client_search *s)
+/* The standby may be the new leader itself, and is then the busiest server. */
+bool standby_has_crowd(const struct remote *r)
 {
-    return s->spread_ns >= ms_to_ns(CROWD_MS);
+    return r->search->spread_ns >= ms_to_ns(CROWD_MS) && !r->is_proxy && standby_is_ready(r);
 }
 
 /* ---- whether one is kept ---- */
@@ -125,6 +127,14 @@ bool standby_awaits_leader(struct remote *r, int64_t waited_ms)
     r->leaderless_last_ns = s->now_ns;
     return r->connections[0].state == DIAL_READY &&
            s->now_ns - r->leaderless_ns < ns_min(s->spread_ns, ms_to_ns(s->ttl_ms) / ELECTION_PART);
+}
+
+/* A cut leaves several members without a leader, and their waits must not add up to the lease. */
+bool standby_keeps_session(const struct way *w)
+{
+    const struct client_search *s = w->server->search;
+    return standby_awaits_leader(w->server, 0) &&
+           s->now_ns - w->lost_ns < ms_to_ns(s->ttl_ms) / ELECTIONS_PART;
 }
 
 bool standby_is_leaderless(const struct remote *r)

@@ -46,11 +46,13 @@ void way_begin(struct way *w, struct remote *target)
     w->is_by_standby = w->kind == WAY_SESSION && forwarder != NULL && forwarder != target &&
                        !forwarder->is_proxy && target->search->members_forward &&
                        standby_is_ready(forwarder);
-    w->is_patient = w->is_by_standby && standby_is_in_crowd(target->search);
     w->is_forwarded = forwarder != NULL;
     w->server = w->is_forwarded ? forwarder : target;
+    w->is_patient = w->has_lease && standby_has_crowd(w->server);
+    w->is_hopeless = false;
     w->member = target->member;
     w->is_proxied = w->server->is_proxy;
+    w->lost_ns = w->begins ? w->lost_ns : target->search->now_ns;
     w->begins = true;
     w->may_detour = !w->is_forwarded && !is_bound && !is_direct(w);
     w->since_ns = target->search->now_ns;
@@ -131,6 +133,7 @@ enum way_verdict way_tick(struct way *w, enum way_reach reach)
 {
     if (!w->begins)
         return tick_attached(w);
+    w->is_hopeless = w->is_patient && !standby_is_ready(w->server);
     if (w->kind == WAY_SESSION && way_is_superseded(w))
         return w->is_forwarded ? again_through(w, w->server) : WAY_AGAIN;
     return w->wake_ns <= w->target->search->now_ns ? stop_waiting(w, reach) : WAY_STAYS;
@@ -213,7 +216,7 @@ void way_dead_end(const struct way *w)
     remote_misled(w->server, w->connection);
     bool may_be_standby =
         w->kind == WAY_SESSION && !w->is_proxied && w->server->search->members_forward;
-    if (may_be_standby ? !standby_awaits_leader(w->server, 0) : w->is_forwarded)
+    if (may_be_standby ? !standby_keeps_session(w) : w->is_forwarded)
         remote_failed(w->server);
     if (w->is_forwarded)
         w->target->forwarded_ns = 0;

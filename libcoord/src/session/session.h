@@ -170,12 +170,11 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    /* A standby forwards the link, and a crowd attaches with it. The standby ends the stream if the
-     * leader changes, so silence probably means that the leader is busy. */
+    /* The link uses an open connection, and a crowd attaches with it. The server ends the stream if
+     * the leader changes, so silence probably means that the leader is busy. */
     bool in_crowd;
-    bool again; /* there is a better way to the server at .address (NULL: the same server) */
-    bool
-        greeted; /* with TIME: a forwarder has taken the stream, and the leader has yet to answer */
+    bool again;   /* there is a better way to the server at .address (NULL: the same server) */
+    bool greeted; /* with TIME: the server has taken the stream, and the leader has yet to answer */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;

@@ -33,7 +33,7 @@ static void unlink_stream(struct client_session *s)
     client_cache_unlinked(s);
     s->link = CLIENT_LINK_NONE;
     s->beat_since_ns = s->echo_since_ns = s->excused_until_ns = 0;
-    s->proxied = false;
+    s->proxied = s->in_crowd = s->is_renewed = false;
     s->retry_at_ns = NEVER_NS;
 }
 
@@ -140,11 +140,19 @@ void client_link_attached(struct client_session *s)
 
 enum { JURY_BEAT_TIMEOUT_PART = 4 }; /* of the lease */
 
-/* A jury has no other server to turn to, and its next link costs five streams and a block. In a
- * crowd, each new Attach would delay the answers to all others. */
+/* In a crowd, each new Attach would delay the answers to all others. So a session waits for a
+ * quarter of its lease, and for half of it if the server has only just taken the stream. */
+static int64_t crowd_timeout_ns(const struct client_session *s, bool is_taken)
+{
+    return s->in_crowd ? ms_to_ns(s->ttl_ms / (is_taken ? 2 : 4) + s->round_trip_ms) : 0;
+}
+
+/* A jury has no other server to turn to, and its next link costs five streams and a block. */
 static int64_t beat_timeout_ns(const struct client_session *s)
 {
-    if (s->has_jury || s->in_crowd)
+    if (s->in_crowd)
+        return crowd_timeout_ns(s, !s->is_renewed);
+    if (s->has_jury)
         return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
                                                 JURY_BEAT_TIMEOUT_PART));
     return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
@@ -188,6 +196,8 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         if (s->now_ns - s->beat_last_ns > beat_timeout_ns(s))
             s->beat_at_ns = s->now_ns;
         s->heard_ns = s->now_ns;
+        s->is_renewed = true;
+        s->in_crowd &= s->now_ns - s->link_since_ns < ms_to_ns(s->ttl_ms);
     }
     if (!held)
         client_believe(s, stamp);
@@ -209,7 +219,8 @@ static int64_t silence_at(const struct client_session *s)
     if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
         return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns + ms_to_ns(leader_search_timeout_ms(&s->search)) +
+        at = s->link_since_ns +
+             ns_max(ms_to_ns(leader_search_timeout_ms(&s->search)), crowd_timeout_ns(s, false)) +
              (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
         at = s->beat_since_ns + beat_timeout_ns(s);
@@ -299,7 +310,8 @@ void client_link_tick(struct client_session *s, const struct client_event *event
     /* The forwarder ends the stream when another member leads. A new Attach would only add load. */
     if (event->greeted && s->link == CLIENT_LINK_BEGINNING && silence_at(s) <= s->now_ns)
         s->excused_until_ns =
-            s->link_since_ns + ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART);
+            s->link_since_ns + ns_max(ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART),
+                                      crowd_timeout_ns(s, true));
     if (judges && silence_at(s) <= s->now_ns)
         silent(s);
     if (s->link == CLIENT_LINK_NONE && s->retry_at_ns <= s->now_ns) {

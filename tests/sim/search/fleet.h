@@ -34,6 +34,7 @@ enum fleet_tally {
 
 struct fleet_plan {
     uint32_t members_count, clients_count;
+    uint32_t unseen_count; /* further sessions that the leader counts, but that do nothing */
     uint32_t sites[ADDRESSES_COUNT]; /* of the members */
     uint32_t delay_us, election_ms;
     uint32_t handshake_us; /* of a server's CPU time, for one after the other */

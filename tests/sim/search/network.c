@@ -245,6 +245,15 @@ static void on_received(void *object, const struct queue_item *item)
         member_receive(c, item->bytes);
 }
 
+/* Its first message opens a stream at the leader. */
+static void on_forwarded(void *object, const struct queue_item *item)
+{
+    struct model_call *c = object;
+    struct fleet *f = c->line->fleet;
+    fleet_after(f, delay_ns(f) + spend(c->target, c->term == 0 ? STREAM_US : MESSAGE_US),
+                on_received, c, 0, blob_ref(item->bytes));
+}
+
 /* A stream that the server has not taken yet keeps only its last message. */
 void call_send(struct model_call *c, struct blob *bytes)
 {
@@ -255,9 +264,7 @@ void call_send(struct model_call *c, struct blob *bytes)
         return;
     }
     int64_t wait_ns = delay_ns(f) + spend(c->line->member, MESSAGE_US);
-    if (c->target != NULL) /* its first message opens a stream there */
-        wait_ns += delay_ns(f) + spend(c->target, c->term == 0 ? STREAM_US : MESSAGE_US);
-    fleet_after(f, wait_ns, on_received, c, 0, bytes);
+    fleet_after(f, wait_ns, c->target != NULL ? on_forwarded : on_received, c, 0, bytes);
 }
 
 enum { DOWN_GREETING = 0, DOWN_END = 1, DOWN_MESSAGE = 2 }; /* the last plus a term */

@@ -16,6 +16,8 @@ enum {
      * standby. */
     REPAIR_MS = 45000,
     SEARCH_MS = 6000,             /* S31 */
+    TIMED_CLIENTS_MAX = 20000,    /* likewise */
+    UNSEEN_CLIENTS = 200,         /* enough for the rules of a crowd */
     HANDSHAKE_US = 1700,          /* X25519 on one core */
     HANDSHAKE_US_MAX = 6500,      /* P-384 */
     SCALED_CLIENTS = 60,          /* these stand for a crowd ... */
@@ -52,6 +54,7 @@ static void draw_plan(struct fleet_plan *p, struct prng *random)
         p->handshake_us = spread(random, 100, HANDSHAKE_US_MAX);
         p->has_balancer = often(random, 30);
         p->hides_members = p->has_balancer && often(random, 70);
+        p->unseen_count = often(random, 30) ? UNSEEN_CLIENTS : 0;
     }
     for (uint32_t id = 1; id <= p->members_count; id++) {
         uint32_t other = between(random, 1, id);
@@ -92,7 +95,7 @@ void fleet_check_attached(struct holder *h)
     struct fleet *f = h->fleet;
     int64_t took_ms = (f->now_ns - ns_max(h->left_ns, f->changed_ns)) / NS_PER_MS;
     journal_trace(&f->journal, "c%" PRIu32 " is attached after %" PRId64 " ms", h->index, took_ms);
-    if (!h->may_lose && took_ms > SEARCH_MS)
+    if (!h->may_lose && took_ms > SEARCH_MS && f->plan.clients_count <= TIMED_CLIENTS_MAX)
         journal_fail(&f->journal, VERDICT_LIVENESS,
                      "client %" PRIu32 " has searched for %" PRId64 " ms", h->index, took_ms);
 }
@@ -167,7 +170,7 @@ static void pass_time(struct fleet *f, int64_t wait_ns)
 /* Until all clients have had the time for two handshakes. */
 static void settle(struct fleet *f)
 {
-    int64_t count = f->plan.clients_count;
+    int64_t count = f->plan.clients_count + f->plan.unseen_count;
     int64_t ms = ns_max(ns_min(SPREAD_MS_PER_CLIENT * count, SPREAD_MS_MAX),
                         2 * count * f->plan.handshake_us / 1000);
     pass_time(f, ms_to_ns(REPAIR_MS + ms));
@@ -243,6 +246,7 @@ static void begin(struct fleet *f)
         list_init(&f->members[id].handshakes);
     }
     f->tallies[TALLY_BALANCED_RUNS] = f->plan.has_balancer;
+    f->sessions_count = f->plan.unseen_count;
     f->holders = check_calloc(f->plan.clients_count, sizeof *f->holders);
     f->heir = between(&f->random, 1, f->plan.members_count);
     fleet_after(f, 0, on_tick, f, 0, NULL);
