@@ -142,5 +142,6 @@ const char *secure_visit(struct secure *s, const char *folder)
     else
         (void)snprintf(text, sizeof text, "status %d: %s", (int)c.status, c.details);
     client_close(&c);
+    printf("\n    %s: %s", folder != NULL ? folder : "no TLS", text); /* CUnit shows no values */
     return text;
 }
