@@ -85,8 +85,8 @@ bool standby_is_leaderless(const struct remote *r);
 /* lookout.c */
 void lookouts_join(struct client_search *s, struct remote *awaited);
 void lookouts_leave(struct client_search *s);
-/* A session has attached to this leader. */
-void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader);
+/* A session has attached to this leader. `returns`: it was attached before. */
+void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns);
 void lookouts_tick(struct client_search *s);
 
 #endif

@@ -235,12 +235,14 @@ static void set_leader(struct client_search *s, uint64_t term, struct remote *le
     }
 }
 
-/* An earlier term counts too: terms start again in a restored cell. */
-void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader)
+/* An earlier term counts too: terms start again in a restored cell. If a session returns, the
+ * lookouts may have failed for the same reason, and their pauses begin anew. */
+void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns)
 {
+    bool is_needed = returns || is_looking(s);
     if (term != s->term && s->term != 0)
         search_wake(s);
-    if (term != s->term || (s->lookouts[0].failures_count > FREE_FAILURES && is_looking(s)))
+    if (term != s->term || (s->lookouts[0].failures_count > FREE_FAILURES && is_needed))
         set_leader(s, term, leader);
     lookouts_tick(s);
 }

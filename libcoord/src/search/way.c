@@ -196,6 +196,7 @@ static struct remote *leader_behind(const struct way *w, uint64_t term)
 void way_attached(struct way *w, const struct way_lease *lease)
 {
     struct client_search *s = w->target->search;
+    bool returns = w->has_lease;
     if (lease != NULL) {
         w->target = leader_behind(w, lease->term);
         standby_attached(w, lease);
@@ -203,7 +204,7 @@ void way_attached(struct way *w, const struct way_lease *lease)
     forwarder_worked(w->target, w->server, !w->is_by_standby);
     remote_led(w->server, w->connection);
     if (lease != NULL)
-        lookouts_attached(s, lease->term, w->target);
+        lookouts_attached(s, lease->term, w->target, returns);
     search_set_leader(s, w->target);
     w->begins = false;
     w->wake_ns = w->server != w->target ? probe_due_at(w->target) : NEVER_NS;
