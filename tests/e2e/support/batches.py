@@ -10,6 +10,7 @@ import socket
 import ssl
 import subprocess
 import time
+from asyncio import StreamReader, StreamWriter
 from collections.abc import Callable, Iterator, Sequence
 
 import hpack
@@ -20,8 +21,6 @@ PREFACE_BYTES, FRAME_HEAD_BYTES, MESSAGE_HEAD_BYTES = 24, 9, 5
 DATA, HEADERS = 0, 1
 OPEN, REQUESTS = 1, 4  # fields of SessionRequest
 FIRST_TIMER_S = 0.15  # before that, no timer of the client makes it repeat a request
-
-Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
 
 
 class Requests:
@@ -48,7 +47,7 @@ class Requests:
         self.unread[stream] = data
 
 
-async def copy(reader: Reader, writer: Writer, gate: asyncio.Event | None = None) -> None:
+async def copy(reader: StreamReader, writer: StreamWriter, gate: asyncio.Event | None = None) -> None:
     with contextlib.closing(writer), contextlib.suppress(OSError):
         while data := await reader.read(65536):
             if gate:
@@ -88,7 +87,7 @@ class Proxy:
         else:
             self.gate.clear()
 
-    async def count(self, reader: Reader, writer: Writer) -> None:
+    async def count(self, reader: StreamReader, writer: StreamWriter) -> None:
         requests, is_mute = Requests(), False
         with contextlib.closing(writer), contextlib.suppress(OSError, asyncio.IncompleteReadError):
             writer.write(await reader.readexactly(PREFACE_BYTES))
@@ -100,12 +99,12 @@ class Proxy:
                 is_mute |= self.mute_from is not None and self.mute_from in body
                 writer.write(b"" if is_mute else head + body)
 
-    async def to_follower(self, reader: Reader, writer: Writer) -> None:
+    async def to_follower(self, reader: StreamReader, writer: StreamWriter) -> None:
         context = tls_context(ssl.PROTOCOL_TLS_CLIENT, self.tls) if self.tls else None
         far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.follower.port, ssl=context)
         await asyncio.gather(self.count(reader, far_writer), copy(far_reader, writer, self.gate))
 
-    async def to_others(self, reader: Reader, writer: Writer) -> None:
+    async def to_others(self, reader: StreamReader, writer: StreamWriter) -> None:
         if len(self.requests) >= 2:
             with contextlib.suppress(OSError):
                 await reader.read()
