@@ -14,6 +14,7 @@ from unittest import mock
 from support import cell, hosts, manual, outside, release, traffic
 
 HOLDERS = cell.sized(10, 100)  # on each route
+WAVE = 10  # of them start at a time, because hundreds of new processes would starve each other
 CHECKS_S = 7  # haproxy gives a server up after three checks, 2 s apart
 # The file of an old package is not empty.
 INSTALL = """
@@ -184,7 +185,8 @@ class Drill(hosts.Hosts):
             for route in self.routes:
                 route.hold(number)
             time.sleep(traffic.LEASE_S / 3 / HOLDERS)  # spreads their KeepAlives evenly
-        cell.until(lambda: self.nobody_has_failed() and len(self.holders()) == len(self.routes) * HOLDERS, 20, "all hold")
+            if (number + 1) % WAVE == 0:
+                cell.until(lambda: self.nobody_has_failed() and len(self.holders()) == len(self.routes) * (number + 1), 20, "all hold")
         held = self.holders()
         for route in self.routes:
             route.begin()
