@@ -170,6 +170,45 @@ static void test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_hand
     }
 }
 
+static void lose_leader_in_crowd(void)
+{
+    begin(false, 1000);
+    pass_ms(TTL_MS + LATER_MS);
+    change_leader();
+}
+
+static void test_standby__its_greeting_counts_only_until_it_has_failed(void)
+{
+    lose_leader_in_crowd();
+    pass_ms(1);
+    (void)way_tick(&way, REACH_SERVER);
+    CU_ASSERT_TRUE(way_is_greeted(&way, true));
+    remote_failed(way.server);
+    (void)way_tick(&way, REACH_SERVER);
+    CU_ASSERT_FALSE(way_is_greeted(&way, true));
+}
+
+static void test_standby__a_session_that_has_searched_for_long_waits_for_no_election(void)
+{
+    for (int is_late = 0; is_late < 2; is_late++) {
+        lose_leader_in_crowd();
+        pass_ms(TTL_MS / 4 - 1 + 2 * is_late);
+        way_dead_end(&way);
+        CU_ASSERT_EQUAL(remote_failed_lately(way.server), is_late);
+    }
+}
+
+static void test_standby__its_keepalives_end_when_the_session_has_moved(void)
+{
+    bool has_ended = false;
+    (void)move_delay_ms(1);
+    attach(2 * 65536 + way.target->member, 1);
+    for (uint32_t i = 0; i < search.orders_count; i++)
+        has_ended |=
+            search.orders[i].kind == SEARCH_END_BEATS && search.orders[i].remote == standby();
+    CU_ASSERT_TRUE(has_ended);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -180,6 +219,9 @@ int main(int argc, char **argv)
         TEST(test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd),
         TEST(test_standby__it_is_used_through_an_election_but_not_for_longer),
         TEST(test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake),
+        TEST(test_standby__its_greeting_counts_only_until_it_has_failed),
+        TEST(test_standby__a_session_that_has_searched_for_long_waits_for_no_election),
+        TEST(test_standby__its_keepalives_end_when_the_session_has_moved),
     };
     int result = run_suite("standby", cases, sizeof cases / sizeof cases[0], argc, argv);
     search_release(&search);
