@@ -7,10 +7,13 @@ import logging
 import os
 import sys
 import unittest
+from unittest import mock
 
 from support import cell, realm, relays
 
 sys.dont_write_bytecode = True
+import kazoo.client
+import kazoo.exceptions
 import kazoo.testing.harness
 import kazoo.tests
 import pytest
@@ -72,12 +75,24 @@ def confine(three):
     sys.addaudithook(refuse_others)
 
 
+def start_and_name_a_refusal(client, timeout=15, start=kazoo.client.KazooClient.start):
+    """kazoo reports a time-out if its login is refused before the thread that called start() runs again."""
+    with mock.patch.object(client, "_session_callback", wraps=client._session_callback) as told:
+        try:
+            start(client, timeout)
+        except client.handler.timeout_exception as failure:
+            if mock.call(kazoo.client.KeeperState.AUTH_FAILED) in told.mock_calls:
+                raise kazoo.exceptions.AuthFailedError() from failure
+            raise
+
+
 class Kazoo(unittest.TestCase):
     def test_its_suite_passes(self):
         own = self.enterContext(cell.Cell(cell.sized(1, 3), options=cell.STEADY))
         three = self.enterContext(relays.serving(own, 3, "--sasl-users", realm.users_file(own.top, "jaasuser:jaas_password"),
                                                  "--sasl-keytab", self.enterContext(realm.Realm(own.top)).keytab))
         confine(three)
+        self.enterContext(mock.patch.object(kazoo.client.KazooClient, "start", start_and_name_a_refusal))
         ensemble, selection = Ensemble(map(Member, three)), Selection()
         kazoo.testing.harness.get_global_cluster = lambda: ensemble
         logging.getLogger("kazoo").addHandler(logging.NullHandler())
