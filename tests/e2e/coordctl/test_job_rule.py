@@ -159,7 +159,7 @@ class Others(WithJob):
         self.assert_spared(daemon)
 
     def test_sessions_that_die_with_the_guardian_are_named(self):
-        work = self.begin_seen(f"setsid {WORK} & read", LONG)
+        work = self.begin_seen(f"setsid {WORK} & exec cat", LONG)  # a shell could reap the work before it dies itself
         os.kill(self.guardian, signal.SIGKILL)
         self.assert_named(work)
 
