@@ -14,7 +14,6 @@ from support import cell, gateways, outside, release
 
 LEASE_S = 12  # the default
 PAUSE_S = 0.4  # between two commands
-OLD_HOLDERS = 5  # on each route. They keep no standby, so a crowd of them loses locks at a change of leader.
 KNOCK_S, TURNED_AWAY_MAX = 0.05, 8
 # After a change of leader, hundreds of clients want a processor for their TLS handshakes at once. Real ones have machines of their own.
 # Here they must not starve the balancers, the gateway and the test. Linux shares the processors among Unix sessions first.
@@ -78,7 +77,7 @@ class Route(contextlib.ExitStack):
 
 
 class Commands(Route):
-    """coordctl. Some holders are of the last release, as during a real upgrade."""
+    """coordctl. Every second holder is of the last release, as during a real upgrade."""
 
     def __init__(self, name: str, environment: Callable[[], dict[str, str]]) -> None:
         super().__init__(name)
@@ -90,7 +89,7 @@ class Commands(Route):
         return self.running[-1]
 
     def hold(self, number: int) -> None:
-        program = release.LAST.coordctl if number < OLD_HOLDERS else cell.COORDCTL
+        program = release.LAST.coordctl if number % 2 else cell.COORDCTL
         self.start(program, "lock", f"/held/{self.name}/{number}", "--", "sleep", "infinity")
 
     def ok(self, *words: str) -> str:
