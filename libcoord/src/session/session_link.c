@@ -138,13 +138,14 @@ void client_link_attached(struct client_session *s)
     s->heard_ns = s->now_ns;
 }
 
-enum { JURY_BEAT_TIMEOUT_PART = 4 }; /* of the lease */
+enum { JURY_BEAT_TIMEOUT_PART = 4, CROWD_PART = 4, CROWD_TAKEN_PART = 2 }; /* of the lease */
 
 /* In a crowd, each new Attach would delay the answers to all others. So a session waits for a
  * quarter of its lease, and for half of it if the server has only just taken the stream. */
 static int64_t crowd_timeout_ns(const struct client_session *s, bool is_taken)
 {
-    return s->in_crowd ? ms_to_ns(s->ttl_ms / (is_taken ? 2 : 4) + s->round_trip_ms) : 0;
+    uint32_t part = is_taken ? CROWD_TAKEN_PART : CROWD_PART;
+    return s->in_crowd ? ms_to_ns(client_link_patience_ms(s, UINT32_MAX, part)) : 0;
 }
 
 /* A jury has no other server to turn to, and its next link costs five streams and a block. */
@@ -307,7 +308,7 @@ void client_link_tick(struct client_session *s, const struct client_event *event
     bool judges = event->kind == CLIENT_EVENT_TIME;
     if (judges && silence_at(s) <= s->now_ns)
         excuse(s, event->late_ns);
-    /* The forwarder ends the stream when another member leads. A new Attach would only add load. */
+    /* The server ends the stream when another member leads. A new Attach would only add load. */
     if (event->greeted && s->link == CLIENT_LINK_BEGINNING && silence_at(s) <= s->now_ns)
         s->excused_until_ns =
             s->link_since_ns + ns_max(ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART),
