@@ -5,7 +5,7 @@ import collections
 import contextlib
 from typing import Any
 
-from support import cell, outside
+from support import balancers, cell, outside
 from network import NotPermitted
 
 
@@ -29,7 +29,7 @@ class Balanced(contextlib.ExitStack):
         self.close()
         self.known.append(self.cell.endpoints)
         self.running = [
-            self.enter_context(cell.Running(self.network.inside(host, outside.balancer(
+            self.enter_context(cell.Running(self.network.inside(host, balancers.command(
                 "nginx", self.cell.top, f"127.0.0.1:{port}", self.cell.endpoints.split(","))), self.cell.top))
             for host, port in self.ports.items()]
 

@@ -12,7 +12,7 @@ import tempfile
 import time
 import unittest
 
-from support import cell, outside, secure
+from support import balancers, cell, secure
 
 sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
 from members import Members
@@ -39,14 +39,14 @@ class BalancedHolders(unittest.TestCase):
             os.setpriority(os.PRIO_PROCESS, self.network.wires.pid, -10)
         own = self.cell = self.enterContext(contextlib.closing(Members(
             self.network, tempfile.mkdtemp(prefix="coord-e2e-"), (),
-            ("--tls", "allow", "--metrics-listen", f"0.0.0.0:{outside.METRICS_PORT}"))))
+            ("--tls", "allow", "--metrics-listen", f"0.0.0.0:{balancers.METRICS_PORT}"))))
         certs = secure.Certs(own.top, ",".join(map(str, MEMBERS)))
         own.init()
         for server in own.servers:
             certs.install(server.id, server.directory)
         self.heal()
         for name, port in PORTS.items():
-            self.enterContext(cell.Running(self.network.inside(BALANCERS, outside.balancer(
+            self.enterContext(cell.Running(self.network.inside(BALANCERS, balancers.command(
                 name, self.cell.top, f"0.0.0.0:{port}", self.cell.endpoints.split(",")))))
         own.ok("mkdir", "/crowd")
         self.groups = {}

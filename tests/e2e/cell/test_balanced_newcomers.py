@@ -5,7 +5,7 @@ import os
 import shutil
 import unittest
 
-from support import cell, machines, outside, secure
+from support import balancers, cell, machines, outside, secure
 
 RUNS = 6  # nginx takes the servers in turn, so each is the first for some
 
@@ -13,7 +13,7 @@ RUNS = 6  # nginx takes the servers in turn, so each is the first for some
 class Newcomers(unittest.TestCase):
     def balance(self, own, *strangers):
         port = cell.free_ports(1)
-        self.enterContext(outside.running_balancer("nginx", own.top, port, [s.address for s in (*own.servers, *strangers)]))
+        self.enterContext(balancers.running("nginx", own.top, port, [s.address for s in (*own.servers, *strangers)]))
         self.env = {**own.environment(), **outside.only(port)}
 
     def ctl(self, *words):

@@ -5,7 +5,7 @@ import contextlib
 import signal
 import unittest
 
-from support import cell, metrics, outside, release
+from support import balancers, cell, metrics, outside, release
 from support.forwarding import Forwarder
 
 FOLDERS = 400  # a walk of more than 1,000 requests would open a session
@@ -50,7 +50,7 @@ class Follow(unittest.TestCase):
         own = self.enterContext(cell.Cell(3, program=release.V0_4.coordd, options=cell.STEADY))
         fill(own, FOLDERS)
         port = cell.free_ports(1)
-        self.enterContext(outside.running_balancer("nginx", own.top, port, own.endpoints.split(",")))
+        self.enterContext(balancers.running("nginx", own.top, port, own.endpoints.split(",")))
         env = {**own.environment(), **outside.only(port, self.enterContext(outside.black_hole()))}
         for words in 2 * (["export", "/app"], ["ls", "-R", "/app"]):
             done = cell.run([cell.COORDCTL, *words], 10, env=env)

@@ -11,7 +11,7 @@ import resource
 import time
 from unittest import mock
 
-from support import cell, hosts, manual, outside, release, traffic
+from support import balancers, cell, hosts, manual, release, traffic
 
 HOLDERS = cell.sized(10, 100)  # on each route
 WAVE = 10  # of them start at a time, because hundreds of new processes would starve each other
@@ -50,8 +50,8 @@ class Drill(hosts.Hosts):
         for host in "abcde":
             (self.folder / host / "old").touch()
         self.sh(f"{release.LAST.coordctl} setup prod --name prod " + " ".join(f"{host}.example" for host in "abcde"))
-        self.assertRegex((self.folder / "prod/member-1/coordd.conf").read_text(), f"(?m)^metrics_listen = .*:{outside.METRICS_PORT}$")
-        self.assertIn(f"check port {outside.METRICS_PORT} ", outside.recipe("haproxy"))
+        self.assertRegex((self.folder / "prod/member-1/coordd.conf").read_text(), f"(?m)^metrics_listen = .*:{balancers.METRICS_PORT}$")
+        self.assertIn(f"check port {balancers.METRICS_PORT} ", balancers.recipe("haproxy"))
         self.start("abcde")
         self.play("operate/setup.md", "Found the cell")
 

@@ -1,4 +1,4 @@
-"""HAProxy and nginx in front of a cell."""
+"""The load balancers of docs/operate/balancers.md, HAProxy and nginx, in front of a cell."""
 
 import contextlib
 import os
@@ -8,14 +8,22 @@ import shutil
 import signal
 import socket
 import subprocess
+from collections.abc import Iterator, Sequence
 
-from support import cell, outside
+from support import cell
 
 OUTSIDER = os.path.join(cell.HELPERS, "outsider")
-PATH = os.environ["PATH"] + ":/usr/sbin"
-NGINX_TCP = outside.recipe("nginx")
+METRICS_PORT = 7480  # as in the manual
+
+
+def recipe(program: str) -> str:
+    manual = pathlib.Path(cell.ROOT, "docs/operate/balancers.md").read_text(encoding="utf-8")
+    return manual.split(f"```{program}\n")[1].split("```")[0]
+
+
+NGINX_TCP = recipe("nginx")
 # Without the health check, because these cells serve no metrics.
-HAPROXY_TCP = re.sub(r" +(option httpchk|default-server) .*\n", "", outside.recipe("haproxy"))
+HAPROXY_TCP = re.sub(r" +(option httpchk|default-server) .*\n", "", recipe("haproxy"))
 # The manual needs no HTTP/2 proxy, but a service mesh is one.
 HAPROXY_HTTP2 = HAPROXY_TCP.replace("\n    mode tcp\n", " proto h2\n    mode http\n    default-server proto h2\n")
 NGINX_HTTP2 = """
@@ -31,36 +39,73 @@ http {
 assert HAPROXY_HTTP2 != HAPROXY_TCP
 
 
+def configuration(text: str, listen: str, servers: Sequence[str]) -> str:
+    """A recipe in which each of the servers has a line like the first of the page."""
+    line = re.findall(r" +server .*:7400.*\n", text)[0]
+    lines = "".join(line.replace("10.0.0.1:7400", server).replace("server a ", f"server s{number} ")
+                    for number, server in enumerate(servers))
+    return re.sub(r"( +server .*:7400.*\n)+", lines, text).replace("10.0.0.9:7400", listen)
+
+
+def command_for(program: str, path: str, text: str, reloads: bool) -> list[str]:
+    """Writes the configuration to `path`. The command runs one process, unless nginx `reloads` that file on HUP."""
+    if program == "haproxy":
+        head, options = f"global\n maxconn 4000\n nbthread 1\n stats socket {path}.admin level admin\n", ["-db", "-f"]
+    else:
+        head = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so; daemon off;\n"
+                f'master_process {"on" if reloads else "off"};\n'
+                f'pid "{path}.pid"; error_log stderr crit; events {{ worker_connections 8000; }}\n')
+        head += "user root;\n" * (reloads and os.geteuid() == 0)
+        folders = "".join(f'{kind}_temp_path "{path}.tmp";\n' for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        text, options = text.replace("http {", "http {\naccess_log off;\n" + folders), ["-e", "stderr", "-c"]
+    pathlib.Path(path).write_text(head + text, encoding="utf-8")
+    return [shutil.which(program, path=os.environ["PATH"] + ":/usr/sbin") or program, *options, path]
+
+
+def command(program: str, folder: str, listen: str, servers: Sequence[str], reloads: bool = False) -> list[str]:
+    """Runs the manual's recipe for haproxy or nginx."""
+    path = os.path.join(folder, "balancer-" + listen.split(":")[1])
+    return command_for(program, path, configuration(recipe(program), listen, servers), reloads)
+
+
+def listens(host: str, port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((host, port)) == 0
+
+
+@contextlib.contextmanager
+def running(program: str, folder: str, port: int, servers: Sequence[str]) -> Iterator[None]:
+    with cell.Running(command(program, folder, f"127.0.0.1:{port}", servers)):
+        cell.until(lambda: listens("127.0.0.1", port), 10, f"{program} listens")
+        yield
+
+
 class Balancer(contextlib.ExitStack):
     """A balancer, and one client behind it."""
 
     def __init__(self, own, name, text):
         super().__init__()
         self.cell, self.name, self.port, self.rounds = own, name, cell.free_ports(1), 0
-        self.folder = pathlib.Path(own.top, f"balancer-{self.port}")
-        self.folder.mkdir()
+        self.path = os.path.join(own.top, f"balancer-{self.port}")
         self.text = text.replace("10.0.0.9:7400", f"127.0.0.1:{self.port}")
         for server in own.servers:
             self.text = self.text.replace(f"10.0.0.{server.id}:7400", server.address)
         self.process = None
 
     def run(self, program, *arguments):
-        (self.folder / "conf").write_text(self.text)
-        self.process = self.enter_context(cell.Running(
-            [shutil.which(program, path=PATH) or program, *map(str, arguments)]))
+        self.process = self.enter_context(cell.Running([*command_for(program, self.path, self.text, reloads=True), *map(str, arguments)]))
         self.callback(self.stop, self.process)
         cell.until(self.listens, 10, f"{self.name} listens")
 
     @staticmethod
-    def stop(running):
-        running.process.terminate()
-        running.wait()
+    def stop(process):
+        process.process.terminate()
+        process.wait()
 
     def listens(self):
         if self.process.process.poll() is not None:
             raise AssertionError(f"{self.name}: {self.process.complained()}")
-        with socket.socket() as s:
-            return s.connect_ex(("127.0.0.1", self.port)) == 0
+        return listens("127.0.0.1", self.port)
 
     def restart(self):
         self.stop(self.process)
@@ -86,32 +131,21 @@ class Balancer(contextlib.ExitStack):
 
 class Haproxy(Balancer):
     def start(self, *arguments):
-        if not self.text.startswith("global"):
-            self.text = (f"global\n maxconn 400\n nbthread 1\n"
-                         f" stats socket {self.folder}/admin level admin\n{self.text}")
-        self.run("haproxy", "-db", "-f", self.folder / "conf", *arguments)
+        self.run("haproxy", *arguments)
 
     def reload(self):
         self.start("-sf", self.process.process.pid)
 
-    def tell(self, command, server):
+    def tell(self, order, server):
         with socket.socket(socket.AF_UNIX) as s:
-            s.connect(str(self.folder / "admin"))
-            s.sendall(f"{command} server coord/{'abc'[server.id - 1]}\n".encode())
+            s.connect(self.path + ".admin")
+            s.sendall(f"{order} server coord/{'abc'[server.id - 1]}\n".encode())
             s.recv(100)
 
 
 class Nginx(Balancer):
     def start(self):
-        if not self.text.startswith("load_module"):
-            paths = "".join(f"{kind}_temp_path {self.folder};\n"
-                            for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-            self.text = ("load_module /usr/lib/nginx/modules/ngx_stream_module.so;\n"
-                         f"daemon off; pid {self.folder}/pid; error_log stderr;\nevents {{}}\n"
-                         + self.text.replace("http {", "http {\naccess_log off;\n" + paths))
-            if os.geteuid() == 0:
-                self.text += "user root;\n"
-        self.run("nginx", "-c", self.folder / "conf")
+        self.run("nginx")
 
     def reload(self):
         self.process.signal(signal.SIGHUP)

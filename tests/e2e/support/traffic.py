@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
-from support import cell, gateways, outside, release
+from support import balancers, cell, gateways, outside, release
 
 LEASE_S = 12  # the default
 PAUSE_S = 0.4  # between two commands
@@ -147,14 +147,14 @@ class Balanced(Commands):
     def balance(self, ports: Sequence[int]) -> None:
         """Starts or reloads it. A server's metrics are at its next port."""
         servers = [f"127.0.0.1:{port}" + f" port {port + 1}" * (self.name == "haproxy") for port in ports]
-        command = OWN_MACHINE + outside.balancer(self.name, str(self.folder), f"127.0.0.1:{self.port}", servers, reloads=True)
+        command = OWN_MACHINE + balancers.command(self.name, str(self.folder), f"127.0.0.1:{self.port}", servers, reloads=True)
         if self.balancer and self.name == "nginx":
             self.balancer.signal(signal.SIGHUP)
             return
         self.balancer = self.enter_context(cell.Running(command + (["-sf", str(self.balancer.process.pid)] if self.balancer else [])))
         self.callback(self.balancer.wait)
         self.callback(self.balancer.process.terminate)
-        cell.until(lambda: outside.listens("127.0.0.1", self.port), 10, f"{self.name} listens")
+        cell.until(lambda: balancers.listens("127.0.0.1", self.port), 10, f"{self.name} listens")
 
 
 class Gateway(Route):
