@@ -108,7 +108,8 @@ class Sessions(WithCommand):
         cell.until(lambda: not is_pending(), 10, "the guardian has noticed")
         t.type("\n")
         daemon = self.adopt("pid " + t.expect(r"daemon (\d+)\s")[1])
-        cell.until(lambda: os.getsid(daemon) == daemon, 10, "it has its session")
+        # While it is still called setsid, it counts as a worker of the setsid that Ctrl-C has killed.
+        cell.until(lambda: cell.run(["cat", f"/proc/{daemon}/comm"]).stdout == "sleep\n", 10, "it has its session and its name")
         t.type("\n")
         self.assert_next_is_alone()
         self.assertTrue(cell.is_alive(daemon))
