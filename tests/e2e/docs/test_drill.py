@@ -40,8 +40,9 @@ class Drill(hosts.Hosts):
 
     def set_up_last_release(self):
         """A machine runs it while it has the file `old`. The operator's old coordctl is that of 0.5.0, which has no `ready`."""
-        self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
-        self.program("coordctl", f'[ ! -e {self.folder}/old ] || exec {release.V0_5.coordctl} "$@"\nexec {cell.COORDCTL} "$@"')
+        self.program("coordd", f'{traffic.SERVER_WEIGHT}[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
+        run = " ".join(["exec", *traffic.OPERATOR])
+        self.program("coordctl", f'[ ! -e {self.folder}/old ] || {run} {release.V0_5.coordctl} "$@"\n{run} {cell.COORDCTL} "$@"')
         self.program("apt-get", INSTALL + hosts.APT_GET)
         (self.folder / "previous").mkdir()
         for package in "coordd", "coordctl":

@@ -15,10 +15,14 @@ from support import balancers, cell, gateways, outside, release
 LEASE_S = 12  # the default
 PAUSE_S = 0.4  # between two commands
 KNOCK_S, TURNED_AWAY_MAX = 0.05, 8
-OLD_DIRECT_MAX = 5  # Holders of 0.6.0 keep no standby connection, so a crowd of them loses locks if handshakes are slow.
-# Real clients and balancers have machines of their own. Linux shares the processors among Unix sessions first, so each gets a session.
-OWN_MACHINE = ["setsid"]
-CLIENT = cell.sized([], OWN_MACHINE)
+OLD_HOLDERS_MAX = 5  # on a route. Those of 0.6.0 keep no standby connection, so a crowd of them loses locks if handshakes are slow.
+# After a restart, hundreds of clients want a processor for their TLS handshakes at once. Real ones have machines of their own.
+# Here they must not starve the balancers, the gateway and the test. Linux shares the processors among Unix sessions first.
+CLIENT, OWN_MACHINE = cell.sized([], ["nice", "-n", "15"]), ["setsid"]
+# Nor may the servers starve the clients, which share one session. So that session weighs as much as six servers.
+SERVER_WEIGHT = cell.sized("", '[ "$1" != serve ] || echo 8 >/proc/self/autogroup\n')
+# The operator's coordctl comes last in that session. Otherwise it would stop the next server while clients wait for a processor.
+OPERATOR = cell.sized([], ["chrt", "--idle", "0"])
 
 
 class Route(contextlib.ExitStack):
@@ -89,11 +93,8 @@ class Commands(Route):
         self.running.append(self.enter_context(cell.Running([*CLIENT, *command], env=self.environment())))
         return self.running[-1]
 
-    def is_old(self, number: int) -> bool:
-        return number % 2 == 1 and number < 2 * OLD_DIRECT_MAX
-
     def hold(self, number: int) -> None:
-        program = release.LAST.coordctl if self.is_old(number) else cell.COORDCTL
+        program = release.LAST.coordctl if number % 2 and number < 2 * OLD_HOLDERS_MAX else cell.COORDCTL
         self.start(program, "lock", f"/held/{self.name}/{number}", "--", "sleep", "infinity")
 
     def ok(self, *words: str) -> str:
@@ -129,9 +130,6 @@ class Balanced(Commands):
         self.folder, self.port, self.hole = folder, cell.free_ports(1), self.enter_context(outside.black_hole())
         self.balancer: cell.Running | None = None
         self.turned_away = 0  # connections in a row
-
-    def is_old(self, number: int) -> bool:
-        return number % 2 == 1
 
     def begin(self) -> None:
         super().begin()
