@@ -34,6 +34,7 @@ static const char usage[] =
     "  --zookeeper    ZooKeeper clients and relays in place of the native clients\n"
     "  --search       clients that search for the leader, and a model of the servers\n"
     "  --clients N    with --search: a crowd of N, whose leader fails\n"
+    "  --balanced     with --clients: the crowd reaches only a load balancer\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
@@ -46,7 +47,7 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine, cells, zookeeper, search;
+    bool byzantine, cells, zookeeper, search, balanced;
     uint64_t clients; /* 0: drawn */
     int liars;        /* -1: drawn */
     struct simulator simulator;
@@ -83,15 +84,25 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
-        {"zookeeper", no_argument, NULL, 'z'},     {"search", no_argument, NULL, 'r'},
-        {"clients", required_argument, NULL, 'C'}, {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},
+        {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'},
+        {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},
+        {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},
+        {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},
+        {"cells", no_argument, NULL, 'c'},
+        {"zookeeper", no_argument, NULL, 'z'},
+        {"search", no_argument, NULL, 'r'},
+        {"clients", required_argument, NULL, 'C'},
+        {"balanced", no_argument, NULL, 'A'},
+        {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -142,6 +153,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'r':
             o->search = true;
             break;
+        case 'A':
+            o->balanced = true;
+            break;
         case 'C':
             good = parse_number(optarg, SEARCH_CLIENTS_MAX, &o->clients) && o->clients > 0;
             break;
@@ -170,10 +184,12 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("a Byzantine cell does not serve ZooKeeper's protocol");
     if (o->clients != 0 && !o->search)
         return complain("--clients needs --search");
+    if (o->balanced && o->clients == 0)
+        return complain("--balanced needs --clients");
     if (o->search && (o->zookeeper || o->byzantine))
         return complain("--search has its own clients and servers");
     o->simulator = o->byzantine   ? byzantine_simulator(o->liars, o->cells)
-                   : o->search    ? search_simulator((uint32_t)o->clients)
+                   : o->search    ? search_simulator((uint32_t)o->clients, o->balanced)
                    : o->zookeeper ? zookeeper_simulator
                                   : paxos_simulator;
     return 0;

@@ -17,6 +17,7 @@ enum {
     REPAIR_MS = 45000,
     SEARCH_MS = 6000,             /* S31 */
     TIMED_CLIENTS_MAX = 20000,    /* likewise */
+    TIMED_BALANCED_MAX = 10000,   /* likewise, behind a balancer */
     UNSEEN_CLIENTS = 200,         /* enough for the rules of a crowd */
     HANDSHAKE_US = 1700,          /* X25519 on one core */
     HANDSHAKE_US_MAX = 6500,      /* P-384 */
@@ -27,6 +28,7 @@ enum {
 };
 
 static uint32_t fixed_clients_count; /* of the command line; 0: drawn */
+static bool is_crowd_balanced;
 
 void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object, uint64_t a,
                  struct blob *bytes)
@@ -48,6 +50,7 @@ static void draw_plan(struct fleet_plan *p, struct prng *random)
         p->clients_count = fixed_clients_count != 0 ? fixed_clients_count : SCALED_CLIENTS;
         p->faults_count = fixed_clients_count != 0 ? 1 : p->faults_count;
         p->handshake_us = fixed_clients_count != 0 ? HANDSHAKE_US : SCALED_HANDSHAKE_US;
+        p->has_balancer = p->hides_members = is_crowd_balanced;
     } else {
         p->members_count = often(random, 25) ? 3 : MODEL_MEMBERS_MAX;
         p->clients_count = spread(random, 4, 40);
@@ -95,7 +98,8 @@ void fleet_check_attached(struct holder *h)
     struct fleet *f = h->fleet;
     int64_t took_ms = (f->now_ns - ns_max(h->left_ns, f->changed_ns)) / NS_PER_MS;
     journal_trace(&f->journal, "c%" PRIu32 " is attached after %" PRId64 " ms", h->index, took_ms);
-    if (!h->may_lose && took_ms > SEARCH_MS && f->plan.clients_count <= TIMED_CLIENTS_MAX)
+    uint32_t timed_max = f->plan.has_balancer ? TIMED_BALANCED_MAX : TIMED_CLIENTS_MAX;
+    if (!h->may_lose && took_ms > SEARCH_MS && f->plan.clients_count <= timed_max)
         journal_fail(&f->journal, VERDICT_LIVENESS,
                      "client %" PRIu32 " has searched for %" PRId64 " ms", h->index, took_ms);
 }
@@ -325,11 +329,13 @@ static void summarize(const uint64_t *counts)
         printf("  %-36s %12" PRIu64 "\n", names[i], counts[i]);
 }
 
-struct simulator search_simulator(uint32_t clients_count)
+struct simulator search_simulator(uint32_t clients_count, bool is_balanced)
 {
-    static char flags[sizeof " --search --clients 4294967295"];
+    static char flags[sizeof " --search --clients 4294967295 --balanced"];
     fixed_clients_count = clients_count;
-    (void)snprintf(flags, sizeof flags, " --search --clients %" PRIu32, clients_count);
+    is_crowd_balanced = is_balanced;
+    (void)snprintf(flags, sizeof flags, " --search --clients %" PRIu32 "%s", clients_count,
+                   is_balanced ? " --balanced" : "");
     if (clients_count == 0)
         flags[strlen(" --search")] = '\0';
     return (struct simulator){

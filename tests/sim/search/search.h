@@ -6,7 +6,7 @@
 
 enum { SEARCH_CLIENTS_MAX = 100000 };
 
-/* With 0 clients, each run draws their number. */
-struct simulator search_simulator(uint32_t clients_count);
+/* With 0 clients, each run draws their number. `is_balanced`: they reach only a load balancer. */
+struct simulator search_simulator(uint32_t clients_count, bool is_balanced);
 
 #endif
