@@ -94,7 +94,7 @@ class Commands(Route):
         return self.running[-1]
 
     def hold(self, number: int) -> None:
-        program = release.LAST.coordctl if number % 2 and number < 2 * OLD_HOLDERS_MAX else cell.COORDCTL
+        program = release.LAST.coordctl if number < OLD_HOLDERS_MAX else cell.COORDCTL
         self.start(program, "lock", f"/held/{self.name}/{number}", "--", "sleep", "infinity")
 
     def ok(self, *words: str) -> str:
