@@ -10,7 +10,9 @@ from support import cell
 
 def only(port: int, others_to: int | None = None) -> dict[str, str]:
     """The environment of such a client. Other connections are refused, or go to `others_to`."""
-    return {"LD_PRELOAD": os.path.join(cell.HELPERS, "failing-connect.so"),
+    shim = os.path.join(cell.HELPERS, "failing-connect.so")
+    assert os.path.exists(shim), f"{shim} is not built, so the client would reach every port"
+    return {"LD_PRELOAD": shim,
             "COORD_ENDPOINTS": f"127.0.0.1:{port}", "COORD_FAILING_CONNECT": str(port),
             "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
             **({"COORD_FAILING_CONNECT_TO": str(others_to)} if others_to else {})}
