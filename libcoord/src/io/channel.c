@@ -19,7 +19,7 @@
 #include "libcoord/src/io/wire.h"
 
 enum {
-    HANDSHAKE_TIMEOUT_MS = 4000, /* for the server's SETTINGS */
+    HANDSHAKE_TIMEOUT_MS = 4000, /* for that of TLS, and again for the server's SETTINGS */
     /* Of silence. Sessions notice sooner, by their KeepAlives: the longest lease has one every
      * 20 s, so a connection with a session needs no PING. */
     PING_AFTER_MS = 25000,
@@ -48,6 +48,7 @@ struct channel {
     uint32_t member;   /* as in struct tls; constant once a byte has arrived */
     struct buffer out; /* frames that the socket has not taken */
     int64_t heard_ns;  /* of the last read, or of the connect */
+    int64_t answered_ns; /* the TLS handshake */
     int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
@@ -221,6 +222,8 @@ static const char *take_input(struct channel *c, uint32_t events)
 {
     struct slice bytes = slice_of(NULL, 0);
     const char *failure = wire_read(&c->wire, events, &bytes);
+    if (c->answered_ns == 0 && c->wire.tls != NULL && c->wire.tls->established)
+        c->answered_ns = c->heard_ns = now_ns();
     if (bytes.length > 0 && !c->h2.heard) {
         c->member = c->wire.tls != NULL ? c->wire.tls->member : 0;
         if (!client_admit_kind(c->server->client, c->member != 0))

@@ -10,11 +10,26 @@ import ssl
 import time
 import unittest
 
-from support import cell
+from support import cell, forwarding, outside
 from support.secure import REQUIRE, Secured
 
 WANTS_TLS = "this cell wants TLS: set COORD_TLS"
 SILENT_S = 5  # a server waits so long for a caller's part of the handshake
+STEP_S = 2.2  # two of them are more than a client waits for one
+
+
+class SlowHandshakes(forwarding.Forwarder):
+    """Holds back the first two flights of each client."""
+
+    @staticmethod
+    def _pump(source, sink, lost):
+        with contextlib.suppress(OSError):
+            if source.recv(1, socket.MSG_PEEK) == b"\x16" and source.recv(6, socket.MSG_PEEK)[5:] == b"\x01":  # a ClientHello
+                for _ in range(2):
+                    flight = source.recv(65536)
+                    time.sleep(STEP_S)
+                    sink.sendall(flight)
+        forwarding.Forwarder._pump(source, sink, lost)
 
 
 def context_of(folder: str) -> ssl.SSLContext:
@@ -110,6 +125,12 @@ class One(unittest.TestCase):
     def setUp(self) -> None:
         self.own = self.enterContext(Secured())
         self.server = self.own.servers[0]
+
+    def test_a_client_keeps_a_slow_handshake_that_makes_progress(self) -> None:
+        port = cell.free_ports(1)
+        self.addCleanup(SlowHandshakes(port, self.server.port).close)
+        done = cell.run([cell.COORDCTL, "--deadline", "25s", "get", "--stale", "/ready"], env={**self.own.environment(), **outside.only(port)})
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_bad_files_are_logged_while_running_and_end_a_start(self) -> None:
         self.own.certs.ok("renew", "member-1")
