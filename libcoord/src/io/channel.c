@@ -45,9 +45,9 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
-    uint32_t member;   /* as in struct tls; constant once a byte has arrived */
-    struct buffer out; /* frames that the socket has not taken */
-    int64_t heard_ns;  /* of the last read, or of the connect */
+    uint32_t member;     /* as in struct tls; constant once a byte has arrived */
+    struct buffer out;   /* frames that the socket has not taken */
+    int64_t heard_ns;    /* of the last read, or of the connect */
     int64_t answered_ns; /* the TLS handshake */
     int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
@@ -222,8 +222,10 @@ static const char *take_input(struct channel *c, uint32_t events)
 {
     struct slice bytes = slice_of(NULL, 0);
     const char *failure = wire_read(&c->wire, events, &bytes);
-    if (c->answered_ns == 0 && c->wire.tls != NULL && c->wire.tls->established)
+    if (c->answered_ns == 0 && c->wire.tls != NULL && c->wire.tls->established) {
         c->answered_ns = c->heard_ns = now_ns();
+        conn_has_advanced(c->server);
+    }
     if (bytes.length > 0 && !c->h2.heard) {
         c->member = c->wire.tls != NULL ? c->wire.tls->member : 0;
         if (!client_admit_kind(c->server->client, c->member != 0))
@@ -235,7 +237,7 @@ static const char *take_input(struct channel *c, uint32_t events)
             c->heard_ns = now_ns();
         if (c->h2.ready && c->ready_ns == 0) {
             c->ready_ns = c->heard_ns;
-            conn_is_ready(c->server);
+            conn_has_advanced(c->server);
         }
         c->pinged_ns = c->sent_ns = 0;
     }
@@ -363,6 +365,7 @@ void channel_describe(struct channel *c, struct dialled *ret)
         ret->state = DIAL_READY;
     else
         ret->state = c->dial == NULL && !is_connected(c) ? DIAL_QUEUED : DIAL_CONNECTING;
+    ret->answered_ns = c->answered_ns;
     ret->ready_ns = c->ready_ns;
     ret->heard_ns = c->heard_ns;
     pthread_mutex_unlock(&c->mutex);

@@ -127,7 +127,7 @@ static void on_timer(struct timer *timer)
     client_unref(client);
 }
 
-void conn_is_ready(struct conn *c)
+void conn_has_advanced(struct conn *c)
 {
     if (atomic_load_explicit(&c->client->awaits_channels, memory_order_relaxed))
         timer_set(&c->client->search_timer, 0);

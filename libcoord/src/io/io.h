@@ -204,8 +204,8 @@ void errand_begin(struct conn *c, const struct search_order *order);
 /* NULL if the address is none, or there are too many. */
 struct conn *conn_get(struct coord_client *client, const char *address);
 bool conn_has_tls(const struct conn *c);
-/* A channel has become ready. Its mutex is held. */
-void conn_is_ready(struct conn *c);
+/* A channel has finished its TLS handshake, or has become ready. Its mutex is held. */
+void conn_has_advanced(struct conn *c);
 /* Each of these is a step of its own; see remote_ask and the following in search.h. */
 struct stream *conn_call(struct conn *c, const struct stream_calls *calls, void *owner,
                          uint32_t *ret_channel);

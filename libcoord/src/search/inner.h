@@ -35,6 +35,8 @@ void remote_end_errand(struct remote *r, enum errand errand);
 void spares_want(struct remote *r, int64_t from_ns);
 /* A stream begins. Spares follow if its connection does not answer soon. */
 void spares_back_up(struct remote *r);
+/* How long the last good connection took, or 0 if that was long ago. */
+int64_t spares_handshake_ns(const struct remote *r);
 void spares_tick(struct remote *r);
 void spares_stop(struct remote *r);
 

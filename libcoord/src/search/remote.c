@@ -145,7 +145,7 @@ static bool may_await_election(struct remote *r)
 static int64_t kept_until_ns(const struct remote *r)
 {
     int64_t kept_ms = forwarder_is_only_way(r) ? MISLED_KEPT_MS_MIN : MISLED_KEPT_MS;
-    int64_t slow_ns = ns_min(4 * r->spares.took_ns, ms_to_ns(ELECTION_MS));
+    int64_t slow_ns = ns_min(4 * spares_handshake_ns(r), ms_to_ns(ELECTION_MS));
     return ns_max(r->connections[0].since_ns + ms_to_ns(kept_ms) + slow_ns,
                   r->led_ns + ms_to_ns(LED_KEPT_MS));
 }

@@ -39,8 +39,9 @@ struct dialled {
     enum dial_state state;
     bool is_full; /* a further stream would have to wait; only of a proxy */
     int64_t since_ns;
-    int64_t ready_ns; /* 0: it has never been ready */
-    int64_t heard_ns; /* when the last bytes came */
+    int64_t answered_ns; /* when a server answered the TLS handshake; or 0 */
+    int64_t ready_ns;    /* 0: it has never been ready */
+    int64_t heard_ns;    /* when the last bytes came */
 };
 
 /* The streams that the search opens for itself. A server has at most one of each. */
@@ -82,7 +83,8 @@ struct remote {
         uint32_t dialled_count; /* since they are wanted */
         int64_t next_ns, used_ns;
         int64_t silent_ns; /* since when somebody has waited in vain on the connection; or 0 */
-        int64_t took_ns;   /* until the last good one was ready */
+        int64_t took_ns;   /* until the last good connection was ready */
+        int64_t ready_ns;  /* of that one */
     } spares;
 
     /* forwarder.c */

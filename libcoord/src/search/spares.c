@@ -3,6 +3,7 @@
  * The balancer may pass each of them to a hung member, or to none. So the present connection stays
  * in use, and spares are dialled one after the other until a server answers on one. That one
  * replaces it. */
+#include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
 enum {
@@ -10,14 +11,27 @@ enum {
     SPARE_MORE_MS = 40,     /* for each one so far */
     SPARE_UNSURE_MS = 1000, /* if there may be one, and at most */
     UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
+    REMEMBERED_MS = 60000,  /* a slow handshake says nothing of the servers' load after that */
 };
+
+static void note_handshake(struct remote *r, const struct dialled *c)
+{
+    r->spares.took_ns = c->ready_ns - c->since_ns;
+    r->spares.ready_ns = c->ready_ns;
+}
+
+int64_t spares_handshake_ns(const struct remote *r)
+{
+    bool is_recent = r->search->now_ns - r->spares.ready_ns < ms_to_ns(REMEMBERED_MS);
+    return is_recent ? r->spares.took_ns : 0;
+}
 
 /* A slow handshake shows a lack of CPU time, and further ones would add to it. */
 static int64_t interval_ns(const struct remote *r)
 {
     int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
     ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    return ns_min(ns_max(ms_to_ns(ms), r->spares.took_ns), ms_to_ns(SPARE_UNSURE_MS)) +
+    return ns_min(ns_max(ms_to_ns(ms), spares_handshake_ns(r)), ms_to_ns(SPARE_UNSURE_MS)) +
            search_patience_ns(r->search, 0);
 }
 
@@ -51,7 +65,7 @@ static void promote(struct remote *r, uint32_t slot)
     bool was_silent = is_silent(r);
     if (was_silent)
         r->superseded = r->number;
-    r->spares.took_ns = spare->ready_ns - spare->since_ns;
+    note_handshake(r, spare);
     search_order(r, SEARCH_PROMOTE)->slot = slot;
     r->connections[0] = *spare;
     *spare = (struct dialled){.state = DIAL_NONE};
@@ -61,8 +75,32 @@ static void promote(struct remote *r, uint32_t slot)
         search_wake(r->search);
 }
 
+/* When a server last answered the TLS handshake of a connection that is not ready yet; or 0. */
+static int64_t answered_at(const struct remote *r)
+{
+    int64_t at_ns = 0;
+    for (uint32_t slot = 0; slot <= SEARCH_SPARES_MAX; slot++)
+        if (r->connections[slot].state == DIAL_CONNECTING)
+            at_ns = ns_max(at_ns, r->connections[slot].answered_ns);
+    return at_ns;
+}
+
+/* That server lives. A server skips the handshake of a client that has hung up. */
+static void await_answered(struct remote *r)
+{
+    int64_t at_ns = answered_at(r);
+    if (at_ns == 0)
+        return;
+    for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
+        if (r->connections[slot].answered_ns == 0 && r->connections[slot].since_ns < at_ns)
+            remote_hang_up(r, slot);
+    r->spares.next_ns = ns_max(r->spares.next_ns, at_ns + interval_ns(r));
+}
+
 static void dial(struct remote *r)
 {
+    int64_t answered_ns = answered_at(r);
+    CHECK(answered_ns == 0 || r->search->now_ns - answered_ns >= ms_to_ns(SPARE_MS)); /* SR5 */
     uint32_t slot = 1 + r->spares.dialled_count++ % SEARCH_SPARES_MAX;
     if (r->heard_ns < r->connections[0].since_ns || r->spares.dialled_count > 1)
         (void)search_order(r, SEARCH_NEXT_ADDRESS);
@@ -75,6 +113,9 @@ void spares_tick(struct remote *r)
     if (!r->spares.are_wanted)
         return;
     if (!are_still_wanted(r)) {
+        const struct dialled *first = &r->connections[0];
+        if (r->search->has_tls && first->ready_ns > first->since_ns)
+            note_handshake(r, first);
         spares_stop(r);
         return;
     }
@@ -86,6 +127,7 @@ void spares_tick(struct remote *r)
             return;
         }
     }
+    await_answered(r);
     if (r->spares.next_ns > r->search->now_ns)
         return;
     if (!is_queued)

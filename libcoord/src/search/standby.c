@@ -39,10 +39,11 @@ int64_t standby_move_delay_ns(struct client_search *s)
     return (int64_t)prng_below(&s->prng, (uint64_t)most_ns + 1);
 }
 
-/* The standby may be the new leader itself, and is then the busiest server. */
+/* The standby may be the new leader itself, and is then the busiest server. A connection through a
+ * balancer serves as a standby too. */
 bool standby_has_crowd(const struct remote *r)
 {
-    return r->search->spread_ns >= ms_to_ns(CROWD_MS) && !r->is_proxy && standby_is_ready(r);
+    return r->search->spread_ns >= ms_to_ns(CROWD_MS) && standby_is_ready(r);
 }
 
 /* ---- whether one is kept ---- */

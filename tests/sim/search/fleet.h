@@ -181,7 +181,7 @@ void member_step_down(struct model_member *m, uint32_t heir);
 /* holder.c */
 void holder_init(struct fleet *f, uint32_t index);
 void holder_release(struct holder *h);
-void holder_line_is_ready(struct holder *h);
+void holder_line_has_advanced(struct holder *h);
 void holder_message(struct model_call *c, uint64_t term, struct slice bytes);
 void holder_call_ended(struct model_call *c);
 /* Its session has a stream that the present leader has taken. */

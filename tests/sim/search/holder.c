@@ -127,7 +127,7 @@ static void on_search_timer(void *object, const struct queue_item *item)
     leave(h);
 }
 
-void holder_line_is_ready(struct holder *h)
+void holder_line_has_advanced(struct holder *h)
 {
     if (h->servers[BALANCER].remote.spares.are_wanted)
         wake(h, &h->search_wake_ns, 0, on_search_timer);

@@ -84,18 +84,23 @@ static void on_ping(void *object, const struct queue_item *item)
         line_close(l);
 }
 
-/* a: whether it had connected */
+/* a: how many of its steps were done. The first is to connect, and the second is TLS. */
 static void on_timeout(void *object, const struct queue_item *item)
 {
     struct line *l = object;
-    if (l->seen.state == DIAL_CONNECTING && (l->member != NULL) == item->a)
+    uint64_t steps_count = (l->member != NULL) + (l->seen.answered_ns != 0);
+    if (l->seen.state == DIAL_CONNECTING && steps_count == item->a)
         line_close(l);
 }
 
 static void begin_call(struct model_call *c);
 
-static void become_ready(struct line *l)
+static void on_settings(void *object, const struct queue_item *item)
 {
+    (void)item;
+    struct line *l = object;
+    if (!carries(l))
+        return;
     l->seen.state = DIAL_READY;
     l->seen.ready_ns = l->seen.heard_ns = l->fleet->now_ns;
     if (l->holder == NULL) {
@@ -105,7 +110,17 @@ static void become_ready(struct line *l)
     fleet_after(l->fleet, ms_to_ns(PING_MS), on_ping, l, 0, NULL);
     for (struct list *at = l->calls.next; at != &l->calls; at = at->next)
         begin_call(container_of(at, struct model_call, on_line));
-    holder_line_is_ready(l->holder);
+    holder_line_has_advanced(l->holder);
+}
+
+static void answer_handshake(struct line *l)
+{
+    struct fleet *f = l->fleet;
+    l->seen.answered_ns = l->seen.heard_ns = f->now_ns;
+    fleet_after(f, 2 * delay_ns(f), on_settings, l, 0, NULL);
+    fleet_after(f, ms_to_ns(HANDSHAKE_TIMEOUT_MS), on_timeout, l, 2, NULL);
+    if (l->holder != NULL)
+        holder_line_has_advanced(l->holder);
 }
 
 static void on_handshake(void *object, const struct queue_item *item);
@@ -129,7 +144,7 @@ static void on_handshake(void *object, const struct queue_item *item)
     l->fleet->tallies[TALLY_HANDSHAKES]++;
     l->member->shakes_hands = false;
     if (carries(l))
-        become_ready(l);
+        answer_handshake(l);
     next_handshake(l->member);
 }
 
@@ -163,7 +178,7 @@ static void on_syn(void *object, const struct queue_item *item)
     } else {
         l->member = m;
         l->seen.heard_ns = f->now_ns;
-        fleet_after(f, ms_to_ns(HANDSHAKE_TIMEOUT_MS), on_timeout, l, true, NULL);
+        fleet_after(f, ms_to_ns(HANDSHAKE_TIMEOUT_MS), on_timeout, l, 1, NULL);
         if (carries(l))
             list_append(&m->handshakes, &l->queued);
         next_handshake(m);
@@ -180,7 +195,7 @@ static struct line *dial(struct fleet *f, uint32_t address)
     list_init(&l->queued);
     list_append(&f->lines, &l->all);
     fleet_after(f, 4 * delay_ns(f), on_syn, l, 0, NULL); /* TCP and TLS take a round trip each */
-    fleet_after(f, ms_to_ns(CONNECT_TIMEOUT_MS), on_timeout, l, false, NULL);
+    fleet_after(f, ms_to_ns(CONNECT_TIMEOUT_MS), on_timeout, l, 0, NULL);
     return l;
 }
 

@@ -1,0 +1,144 @@
+/* test_spares.c - how many handshakes a client with TLS makes behind a load balancer. */
+#include "libcoord/src/search/way.h"
+#include "tests/support/runner.h"
+
+enum { TERM = 65536 + 1, TTL_MS = 12000, SLOW_MS = 2000, MINUTE_MS = 60000 };
+
+static struct client_search search;
+static struct remote balancer, member;
+static struct way way;
+static uint32_t dials_count;
+
+/* No server answers unless the test says so. */
+static void pass_ms(int64_t ms)
+{
+    int64_t until_ns = search.now_ns + ms_to_ns(ms);
+    do {
+        for (uint32_t i = 0; i < search.orders_count; i++) {
+            const struct search_order *o = &search.orders[i];
+            if (o->kind != SEARCH_DIAL)
+                continue;
+            o->remote->connections[o->slot].state = DIAL_CONNECTING;
+            dials_count += o->remote == &balancer;
+        }
+        search.orders_count = 0;
+        search_begin_step(&search, ns_min(search_wake_at(&search), until_ns));
+        search_tick(&search);
+        search_check(&search);
+    } while (search.now_ns < until_ns || search.orders_count > 0);
+}
+
+static void answer(uint32_t slot)
+{
+    balancer.connections[slot].answered_ns = search.now_ns;
+    pass_ms(0);
+}
+
+static void attach(uint64_t sessions_count)
+{
+    struct dialled *c = &balancer.connections[0];
+    c->state = DIAL_READY;
+    c->ready_ns = c->heard_ns = search.now_ns;
+    pass_ms(0);
+    way_heard(&way);
+    way_attached(&way, &(struct way_lease){TERM, sessions_count, TTL_MS});
+}
+
+/* The server behind the balancer has stopped. */
+static void reconnect(void)
+{
+    balancer.connections[0].state = DIAL_OVER;
+    way_end(&way);
+    dials_count = 0;
+    way_begin(&way, &balancer);
+}
+
+/* The member's own address is out of reach. */
+static void begin(int64_t handshake_ms, uint64_t sessions_count)
+{
+    search_release(&search);
+    search_init(&search, 1);
+    search.has_cell = search.has_tls = true;
+    search.given_count = 1;
+    balancer = (struct remote){.keeps_identity = true, .is_given = true};
+    member = (struct remote){.keeps_identity = true};
+    search_add(&search, &balancer);
+    search_add(&search, &member);
+    search_set_members(&search, (struct remote *[]){&member}, (const uint32_t[]){1}, 1);
+    way = (struct way){.kind = WAY_SESSION};
+    pass_ms(1000);
+    search.members_until_ns = search.now_ns;
+    way_begin(&way, &balancer);
+    pass_ms(handshake_ms);
+    attach(sessions_count);
+}
+
+static uint32_t dials_of_a_slow_reconnect(void)
+{
+    reconnect();
+    pass_ms(SLOW_MS - 100);
+    return dials_count;
+}
+
+static void test_spares__they_come_slowly_for_a_minute_after_a_slow_handshake(void)
+{
+    begin(10, 1);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
+    begin(SLOW_MS, 1);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 2);
+    begin(SLOW_MS, 1);
+    pass_ms(MINUTE_MS);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
+}
+
+static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
+{
+    for (uint32_t slot = 0; slot <= 1; slot++) {
+        begin(10, 1);
+        reconnect();
+        pass_ms(800);
+        CU_ASSERT_EQUAL(dials_count, 3);
+        answer(slot);
+        CU_ASSERT_EQUAL(balancer.connections[slot].state, DIAL_CONNECTING);
+        CU_ASSERT_EQUAL(balancer.connections[2].state, DIAL_NONE);
+        pass_ms(250);
+        CU_ASSERT_EQUAL(dials_count, 3);
+    }
+}
+
+/* A proxy that ends TLS answers for a hung server. */
+static void test_spares__they_go_on_if_nothing_follows_the_handshake(void)
+{
+    begin(10, 1);
+    reconnect();
+    pass_ms(10);
+    answer(0);
+    pass_ms(1000);
+    CU_ASSERT_EQUAL(dials_count, 4);
+    CU_ASSERT_EQUAL(balancer.connections[1].state, DIAL_CONNECTING);
+}
+
+static void test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection(void)
+{
+    for (uint64_t sessions_count = 99; sessions_count <= 100; sessions_count++) {
+        begin(10, sessions_count);
+        way_end(&way);
+        way_begin(&way, &balancer);
+        CU_ASSERT_EQUAL(way.is_patient, sessions_count == 100);
+        reconnect();
+        CU_ASSERT_FALSE(way.is_patient);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_spares__they_come_slowly_for_a_minute_after_a_slow_handshake),
+        TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
+        TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
+        TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),
+    };
+    int result = run_suite("spares", cases, sizeof cases / sizeof cases[0], argc, argv);
+    search_release(&search);
+    return result;
+}
