@@ -214,6 +214,26 @@ static void test_session_patience__keepalives_wait_longer_only_while_a_crowd_att
     }
 }
 
+static void lose_leader_in_balanced_crowd(void)
+{
+    bench_open(b);
+    bench_down(b);
+    b->in_crowd = b->proxied = true;
+    bench_up(b);
+}
+
+static void test_session_patience__a_crowd_behind_a_proxy_keeps_time_for_other_servers(void)
+{
+    lose_leader_in_balanced_crowd();
+    assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS);
+    lose_leader_in_balanced_crowd();
+    b->is_greeted = true;
+    assert_link_is_left_after(BENCH_TTL_MS / 4);
+    lose_leader_in_balanced_crowd();
+    bench_begun(b, ERR_OK);
+    assert_link_is_left_after(BENCH_TTL_MS / 4);
+}
+
 static void test_session_patience__between_a_jurys_links_keepalives_go_on(void)
 {
     for (int of_jury = 0; of_jury < 2; of_jury++) {
@@ -275,6 +295,7 @@ int main(int argc, char **argv)
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
         TEST(test_session_patience__an_attach_in_a_crowd_waits_longer_at_a_server_that_lives),
         TEST(test_session_patience__keepalives_wait_longer_only_while_a_crowd_attaches),
+        TEST(test_session_patience__a_crowd_behind_a_proxy_keeps_time_for_other_servers),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
         TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),

@@ -188,6 +188,18 @@ static void test_standby__its_greeting_counts_only_until_it_has_failed(void)
     CU_ASSERT_FALSE(way_is_greeted(&way, true));
 }
 
+static void test_standby__an_old_greeting_does_not_excuse_its_silence(void)
+{
+    for (int part = 4; part >= 2; part /= 2) {
+        lose_leader_in_crowd();
+        pass_ms(1);
+        way.server->connections[0].heard_ns = search.now_ns;
+        pass_ms(TTL_MS / part);
+        way_silent(&way, way.since_ns);
+        CU_ASSERT_EQUAL(remote_failed_lately(way.server), part == 2);
+    }
+}
+
 static void test_standby__a_session_that_has_searched_for_long_waits_for_no_election(void)
 {
     for (int is_late = 0; is_late < 2; is_late++) {
@@ -220,6 +232,7 @@ int main(int argc, char **argv)
         TEST(test_standby__it_is_used_through_an_election_but_not_for_longer),
         TEST(test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake),
         TEST(test_standby__its_greeting_counts_only_until_it_has_failed),
+        TEST(test_standby__an_old_greeting_does_not_excuse_its_silence),
         TEST(test_standby__a_session_that_has_searched_for_long_waits_for_no_election),
         TEST(test_standby__its_keepalives_end_when_the_session_has_moved),
     };

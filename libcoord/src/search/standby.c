@@ -40,7 +40,7 @@ int64_t standby_move_delay_ns(struct client_search *s)
 }
 
 /* The standby may be the new leader itself, and is then the busiest server. A connection through a
- * balancer serves as a standby too. */
+ * balancer takes the place of a standby. */
 bool standby_has_crowd(const struct remote *r)
 {
     return r->search->spread_ns >= ms_to_ns(CROWD_MS) && standby_is_ready(r);

@@ -2,6 +2,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
+enum { GREETING_PART = 3 }; /* of the lease: so long a greeting shows that a standby lives */
+
 static bool is_direct(const struct way *w)
 {
     return w->kind == WAY_ADDRESS || (w->kind == WAY_SURVEY && w->target->is_mapped);
@@ -229,11 +231,13 @@ void way_turned_away(const struct way *w)
 }
 
 /* If a standby has greeted the stream, it is the leader that is slow. A handshake would add to its
- * load. */
+ * load. But a standby that has said nothing for a third of the lease may have hung since. */
 void way_silent(const struct way *w, int64_t since_ns)
 {
+    const struct client_search *s = w->server->search;
+    int64_t lately_ns = s->now_ns - ms_to_ns(s->ttl_ms) / GREETING_PART;
     if (w->is_by_standby && (w->begins || w->is_patient) &&
-        w->server->connections[0].heard_ns > since_ns)
+        w->server->connections[0].heard_ns > ns_max(since_ns, lately_ns))
         return;
     remote_doubt(w->server, w->connection, since_ns);
     remote_failed(w->server);

@@ -141,10 +141,11 @@ void client_link_attached(struct client_session *s)
 enum { JURY_BEAT_TIMEOUT_PART = 4, CROWD_PART = 4, CROWD_TAKEN_PART = 2 }; /* of the lease */
 
 /* In a crowd, each new Attach would delay the answers to all others. So a session waits for a
- * quarter of its lease, and for half of it if the server has only just taken the stream. */
+ * quarter of its lease, and for half of it if the server has only just taken the stream. Behind a
+ * proxy it needs that time for other tries, because the next server may hang too. */
 static int64_t crowd_timeout_ns(const struct client_session *s, bool is_taken)
 {
-    uint32_t part = is_taken ? CROWD_TAKEN_PART : CROWD_PART;
+    uint32_t part = is_taken && !s->proxied ? CROWD_TAKEN_PART : CROWD_PART;
     return s->in_crowd ? ms_to_ns(client_link_patience_ms(s, UINT32_MAX, part)) : 0;
 }
 
@@ -213,6 +214,13 @@ static int64_t probe_at(const struct client_session *s)
     return s->heard_ns + ms_to_ns(CLIENT_SESSION_PROBE_MS);
 }
 
+/* Until the server greets the stream. A proxy may have passed it to a hung one. */
+static int64_t begin_timeout_ns(const struct client_session *s)
+{
+    return ns_max(ms_to_ns(leader_search_timeout_ms(&s->search)),
+                  s->proxied ? 0 : crowd_timeout_ns(s, false));
+}
+
 /* When the link is given up for silence. */
 static int64_t silence_at(const struct client_session *s)
 {
@@ -220,9 +228,7 @@ static int64_t silence_at(const struct client_session *s)
     if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
         return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns +
-             ns_max(ms_to_ns(leader_search_timeout_ms(&s->search)), crowd_timeout_ns(s, false)) +
-             (s->has_jury ? beat_timeout_ns(s) : 0);
+        at = s->link_since_ns + begin_timeout_ns(s) + (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
         at = s->beat_since_ns + beat_timeout_ns(s);
     if (s->echo_since_ns != 0)
