@@ -85,6 +85,10 @@ static void test_spares__they_come_slowly_for_a_minute_after_a_slow_handshake(vo
     begin(10, 1);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
     begin(SLOW_MS, 1);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 1);
+    pass_ms(200);
+    CU_ASSERT_EQUAL(dials_count, 2);
+    begin(SLOW_MS / 4, 1);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 2);
     begin(SLOW_MS, 1);
     pass_ms(MINUTE_MS);

@@ -10,6 +10,7 @@ enum {
     SPARE_MS = 250,         /* between two, if there is no other way into the cell */
     SPARE_MORE_MS = 40,     /* for each one so far */
     SPARE_UNSURE_MS = 1000, /* if there may be one, and at most */
+    SPARE_SLOW_MS = 2000,   /* at most, after a slow handshake */
     UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
     REMEMBERED_MS = 60000,  /* a slow handshake says nothing of the servers' load after that */
 };
@@ -31,7 +32,8 @@ static int64_t interval_ns(const struct remote *r)
 {
     int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
     ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    return ns_min(ns_max(ms_to_ns(ms), spares_handshake_ns(r)), ms_to_ns(SPARE_UNSURE_MS)) +
+    int64_t slow_ns = ns_min(2 * spares_handshake_ns(r), ms_to_ns(SPARE_SLOW_MS));
+    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_ns) +
            search_patience_ns(r->search, 0);
 }
 
