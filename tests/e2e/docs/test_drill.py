@@ -4,10 +4,13 @@
 Holders with the default lease, short commands and a watcher use a cell with TLS on four routes at once: directly, through
 the manual's nginx and haproxy, and through the gateway."""
 
+import contextlib
 import filecmp
 import json
 import os
+import pathlib
 import resource
+import threading
 import time
 from unittest import mock
 
@@ -15,6 +18,7 @@ from support import balancers, cell, hosts, manual, release, traffic
 
 HOLDERS = cell.sized(10, 100)  # on each route
 WAVE = 10  # of them start at a time, because hundreds of new processes would starve each other
+LOOK_S = 0.5  # for new servers
 CHECKS_S = 7  # haproxy gives a server up after three checks, 2 s apart
 # The file of an old package is not empty.
 INSTALL = """
@@ -32,15 +36,32 @@ class Drill(hosts.Hosts):
         release.V0_5.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         super().setUp()
+        if cell.FULL:
+            self.share_the_processors()
         self.set_up_last_release()
         self.balancers = [self.enterContext(traffic.Balanced(name, self.folder, self.environment)) for name in ("nginx", "haproxy")]
         self.use("abcde")
         self.routes = [self.enterContext(traffic.Commands("direct", self.environment)), *self.balancers,
                        self.enterContext(traffic.Gateway(self.environment()))]
 
+    def share_the_processors(self):
+        """A real server gives its handshakes at most half of its cores. Here they get the clients' priority, in the clients' Unix session."""
+        self.program("setsid", 'exec "$@"')
+        over = threading.Event()
+        self.addCleanup(over.set)
+
+        def lower_handshakes():
+            while not over.wait(LOOK_S):
+                for file in self.folder.glob("?/pid"):
+                    with contextlib.suppress(OSError):  # the server has stopped
+                        for thread in pathlib.Path("/proc", file.read_text().strip(), "task").iterdir():
+                            if (thread / "comm").read_text() == "handshake\n":
+                                os.setpriority(os.PRIO_PROCESS, int(thread.name), traffic.HANDSHAKE_NICE)
+        threading.Thread(target=lower_handshakes, daemon=True).start()
+
     def set_up_last_release(self):
         """A machine runs it while it has the file `old`. The operator's old coordctl is that of 0.5.0, which has no `ready`."""
-        self.program("coordd", f'{traffic.SERVER_WEIGHT}[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
+        self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
         run = " ".join(["exec", *traffic.OPERATOR])
         self.program("coordctl", f'[ ! -e {self.folder}/old ] || {run} {release.V0_5.coordctl} "$@"\n{run} {cell.COORDCTL} "$@"')
         self.program("apt-get", INSTALL + hosts.APT_GET)
