@@ -392,10 +392,12 @@ class SecuredUpgradeFrom02(Upgrade, AsBefore):
         ctl(0, "lock", "--renew", self.freeze)
 
 
+@cell.full_only  # the long tier has the oldest and the newest release with TLS
 class SecuredUpgradeFrom03(SecuredUpgradeFrom02):
     OLD = release.V0_3
 
 
+@cell.full_only
 class SecuredUpgradeFrom04(SecuredUpgradeFrom02):
     OLD = release.V0_4
 
