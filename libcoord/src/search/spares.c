@@ -9,7 +9,7 @@
 enum {
     SPARE_MS = 250,         /* between two, if there is no other way into the cell */
     SPARE_MORE_MS = 40,     /* for each one so far */
-    SPARE_UNSURE_MS = 1000, /* if there may be one, and at most */
+    SPARE_UNSURE_MS = 1000, /* if there may be one, and at most after a quick handshake */
     SPARE_SLOW_MS = 2000,   /* at most, after a slow handshake */
     UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
     REMEMBERED_MS = 60000,  /* a slow handshake says nothing of the servers' load after that */

@@ -46,7 +46,7 @@ class Drill(hosts.Hosts):
 
     def share_the_processors(self):
         """A real server gives its handshakes at most half of its cores. Here they get the clients' priority, in the clients' Unix session."""
-        self.program("setsid", 'exec "$@"')
+        self.program("setsid", 'exec "$@"')  # for the servers and the gateway; nice compares only threads of one session
         over = threading.Event()
         self.addCleanup(over.set)
 
