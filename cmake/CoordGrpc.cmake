@@ -22,12 +22,14 @@ set(COORD_CARRY_GRPC ${carry_grpc_default} CACHE STRING
 
 # Sets `carried` to the libraries to link.
 function(coord_find_archives)
-    # RE2 needs parts of Abseil that gRPC's own list lacks.
-    pkg_check_modules(GRPC_CARRIED QUIET grpc re2)
+    # This check comes first, because pkgconf 1.8 needs minutes for the dependencies of a new Abseil.
     if(NOT EXISTS ${grpc_folder}/libgrpc.a)
         set(obstacle "${grpc_folder} has no libgrpc.a" PARENT_SCOPE)
         return()
-    elseif(NOT GRPC_CARRIED_FOUND)
+    endif()
+    # RE2 needs parts of Abseil that gRPC's own list lacks.
+    pkg_check_modules(GRPC_CARRIED QUIET grpc re2)
+    if(NOT GRPC_CARRIED_FOUND)
         set(obstacle "pkg-config does not know grpc or re2" PARENT_SCOPE)
         return()
     endif()
