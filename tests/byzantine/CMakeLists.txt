@@ -8,7 +8,7 @@ endforeach()
 add_library(coord_bft_caller STATIC caller.c)
 target_link_libraries(coord_bft_caller PUBLIC coord_sim_solo coord_runner PRIVATE coord_flags)
 
-foreach(module links timers)
+foreach(module links timers work)
     coord_test(test_${module} LIBS coord_bft_caller)
 endforeach()
 

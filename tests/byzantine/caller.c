@@ -11,6 +11,25 @@ static void *kept(struct solo *s, const void *data, size_t bytes)
     return memcpy(arena_take(&s->memory, bytes), data, bytes);
 }
 
+Coord__V1__SessionReply *caller_read_directly(struct caller *c, Coord__V1__Request request,
+                                              uint64_t reports)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__LinkMessage linked = COORD__V1__LINK_MESSAGE__INIT, *list[] = {&linked};
+    struct input in = caller_asking(c, &request, 1);
+
+    c->number--;
+    linked.session = c->session;
+    linked.link = c->link;
+    linked.direct = 7;
+    linked.reports = reports;
+    linked.request = bft_binary(in.request.data, in.request.length);
+    m.linked = list;
+    m.n_linked = 1;
+    solo_send(c->solo, c->stream, solo_pack(c->solo, &m.base));
+    return caller_hear(c);
+}
+
 Coord__V1__Request write_of(struct solo *s, Coord__V1__Write__OpCase op, const void *arguments,
                             size_t bytes)
 {

@@ -6,6 +6,8 @@
 #include "tests/sim/byzantine/solo.h"
 #include "tests/support/runner.h"
 
+#define TEXT(text) slice_of_string(text)
+
 enum { TTL_MS = 2000, NO_ANSWER = -1 };
 
 struct caller {
@@ -43,6 +45,9 @@ Coord__V1__SessionReply *caller_ask(struct caller *c, Coord__V1__Request request
 Coord__V1__Status caller_write(struct caller *c, Coord__V1__Request request);
 /* A status, or NO_ANSWER. */
 int caller_beat(struct caller *c);
+/* Sends a read that bypasses the log, as a client that has so many reports, and hears. */
+Coord__V1__SessionReply *caller_read_directly(struct caller *c, Coord__V1__Request request,
+                                              uint64_t reports);
 
 /* Requests, in the solo's memory. */
 Coord__V1__Request write_of(struct solo *s, Coord__V1__Write__OpCase op, const void *arguments,
