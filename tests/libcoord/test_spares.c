@@ -1,5 +1,5 @@
 /* test_spares.c - how many handshakes a client with TLS makes behind a load balancer. */
-#include "libcoord/src/search/way.h"
+#include "tests/libcoord/search_time.h"
 #include "tests/support/runner.h"
 
 enum { TERM = 65536 + 1, TTL_MS = 12000, SLOW_MS = 2000, MINUTE_MS = 60000 };
@@ -10,22 +10,15 @@ static struct way way;
 static uint32_t dials_count;
 
 /* No server answers unless the test says so. */
+static void dial(struct remote *remote, uint32_t slot)
+{
+    remote->connections[slot].state = DIAL_CONNECTING;
+    dials_count += remote == &balancer;
+}
+
 static void pass_ms(int64_t ms)
 {
-    int64_t until_ns = search.now_ns + ms_to_ns(ms);
-    do {
-        for (uint32_t i = 0; i < search.orders_count; i++) {
-            const struct search_order *o = &search.orders[i];
-            if (o->kind != SEARCH_DIAL)
-                continue;
-            o->remote->connections[o->slot].state = DIAL_CONNECTING;
-            dials_count += o->remote == &balancer;
-        }
-        search.orders_count = 0;
-        search_begin_step(&search, ns_min(search_wake_at(&search), until_ns));
-        search_tick(&search);
-        search_check(&search);
-    } while (search.now_ns < until_ns || search.orders_count > 0);
+    search_pass_ms(&search, ms, dial);
 }
 
 static void answer(uint32_t slot)

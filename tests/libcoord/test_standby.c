@@ -1,5 +1,5 @@
 /* test_standby.c - when the search keeps a standby, and when a session goes through it. */
-#include "libcoord/src/search/way.h"
+#include "tests/libcoord/search_time.h"
 #include "tests/support/runner.h"
 
 enum { MEMBERS = 3, LEADER = 1, TERM = 65536 + LEADER, TTL_MS = 12000, LATER_MS = 3000 };
@@ -10,23 +10,16 @@ static struct way way;
 static uint32_t dials_count;
 
 /* Every dial succeeds at once. */
+static void dial(struct remote *remote, uint32_t slot)
+{
+    remote->connections[slot].state = DIAL_READY;
+    remote->connections[slot].ready_ns = search.now_ns;
+    dials_count++;
+}
+
 static void pass_ms(int64_t ms)
 {
-    int64_t until_ns = search.now_ns + ms_to_ns(ms);
-    do {
-        for (uint32_t i = 0; i < search.orders_count; i++) {
-            const struct search_order *o = &search.orders[i];
-            if (o->kind != SEARCH_DIAL)
-                continue;
-            o->remote->connections[0].state = DIAL_READY;
-            o->remote->connections[0].ready_ns = search.now_ns;
-            dials_count++;
-        }
-        search.orders_count = 0;
-        search_begin_step(&search, ns_min(search_wake_at(&search), until_ns));
-        search_tick(&search);
-        search_check(&search);
-    } while (search.now_ns < until_ns || search.orders_count > 0);
+    search_pass_ms(&search, ms, dial);
 }
 
 static void attach(uint64_t term, uint64_t sessions_count)
