@@ -119,7 +119,14 @@ void tls_socket_free(struct tls_socket *s)
     free(s);
 }
 
-/* Leaves the thread's error queue empty, which the next SSL_get_error needs. */
+/* SSL_get_error blames the connection for any error in the thread's queue, and other code may have
+ * left one there. Looking is cheaper than clearing. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 static enum tls_step step_after(struct tls_socket *s, int result)
 {
     int error = SSL_get_error(s->ssl, result);
@@ -148,7 +155,7 @@ static void limit_key_updates(const SSL *ssl, int where, int result)
 
 enum tls_step tls_socket_handshake(struct tls_socket *s)
 {
-    ERR_clear_error();
+    forget_errors();
     int result = SSL_do_handshake(s->ssl);
     if (result != 1)
         return step_after(s, result);
@@ -236,6 +243,7 @@ static void report_queued(struct msghdr *message, int queued)
 ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message)
 {
     size_t total = 0;
+    forget_errors();
     (void)pthread_mutex_lock(&s->mutex);
     bool more = s->error == 0;
     s->drained = false; /* the caller may have consumed an edge of epoll since the last read */
@@ -276,6 +284,7 @@ ssize_t tls_socket_send(struct tls_socket *s, const struct msghdr *message)
     size_t total = 0, written = 0, length = gather(&cursor, record);
     if (length == 0)
         return 0;
+    forget_errors();
     (void)pthread_mutex_lock(&s->mutex);
     for (; s->error == 0 && length > 0; length = gather(&cursor, record)) {
         if (!SSL_write_ex(s->ssl, record, length, &written)) {

@@ -1,6 +1,7 @@
 /* The TLS files of a member, its links, and the record layer under gRPC. */
 #define _GNU_SOURCE
 #include <errno.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -249,6 +250,24 @@ static void test_tls__bytes_survive_full_buffers_and_small_reads(void)
     secure_free(s);
 }
 
+/* Newer versions of gRPC read sockets in a pool of threads, which run other users of OpenSSL too. */
+static void test_tls__an_error_that_other_code_left_in_the_thread_ends_no_connection(void)
+{
+    static char bytes[1 << 20];
+    struct secure *s = secure_new();
+    struct pair p = pair_open(s, 0);
+    struct msghdr message = {.msg_iov = &(struct iovec){bytes, sizeof bytes}, .msg_iovlen = 1};
+    ERR_raise(ERR_LIB_PEM, PEM_R_NO_START_LINE);
+    CU_ASSERT(tls_socket_receive(p.server, &message) < 0 && errno == EAGAIN);
+    while (tls_socket_send(p.client, &message) > 0)
+        continue;
+    ERR_raise(ERR_LIB_PEM, PEM_R_NO_START_LINE);
+    CU_ASSERT(tls_socket_send(p.client, &message) < 0 && errno == EAGAIN);
+    CU_ASSERT(tls_socket_receive(p.server, &message) > 0);
+    pair_close(&p);
+    secure_free(s);
+}
+
 static bool has_message(void *client)
 {
     return ((struct client *)client)->messages > 0;
@@ -283,6 +302,7 @@ int main(int argc, char **argv)
         TEST(test_tls__allow_keeps_the_link_of_a_refused_certificate),
         TEST(test_tls__key_updates_and_a_rejected_peers_padding_are_bounded),
         TEST(test_tls__bytes_survive_full_buffers_and_small_reads),
+        TEST(test_tls__an_error_that_other_code_left_in_the_thread_ends_no_connection),
         TEST(test_tls__the_largest_message_is_echoed),
     };
     return run_suite("tls", cases, sizeof cases / sizeof cases[0], argc, argv);
