@@ -2,7 +2,7 @@
 #include "tests/libcoord/search_time.h"
 #include "tests/support/runner.h"
 
-enum { TERM = 65536 + 1, TTL_MS = 12000, SLOW_MS = 2000, MINUTE_MS = 60000 };
+enum { TERM = 65536 + 1, TTL_MS = 12000, SLOW_MS = 2000, MINUTE_MS = 60000, CROWD = 100 };
 
 static struct client_search search;
 static struct remote balancer, member;
@@ -73,19 +73,33 @@ static uint32_t dials_of_a_slow_reconnect(void)
     return dials_count;
 }
 
-static void test_spares__they_come_slowly_for_a_minute_after_a_slow_handshake(void)
+static void test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake(void)
 {
-    begin(10, 1);
+    begin(10, CROWD);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
-    begin(SLOW_MS, 1);
+    begin(SLOW_MS, CROWD);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 1);
     pass_ms(200);
     CU_ASSERT_EQUAL(dials_count, 2);
-    begin(SLOW_MS / 4, 1);
+    begin(SLOW_MS / 4, CROWD);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 2);
-    begin(SLOW_MS, 1);
+    begin(SLOW_MS, CROWD);
     pass_ms(MINUTE_MS);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
+}
+
+/* They need all their tries if a server hangs, and their handshakes overload nobody. */
+static void test_spares__few_clients_dial_quickly_after_a_slow_handshake(void)
+{
+    begin(SLOW_MS, CROWD - 1);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
+}
+
+static void test_spares__a_short_lease_gets_as_many_tries_as_the_default_one(void)
+{
+    begin(SLOW_MS, CROWD);
+    way_attached(&way, &(struct way_lease){TERM, CROWD, TTL_MS / 4});
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 4);
 }
 
 static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
@@ -117,11 +131,11 @@ static void test_spares__they_go_on_if_nothing_follows_the_handshake(void)
 
 static void test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection(void)
 {
-    for (uint64_t sessions_count = 99; sessions_count <= 100; sessions_count++) {
+    for (uint64_t sessions_count = CROWD - 1; sessions_count <= CROWD; sessions_count++) {
         begin(10, sessions_count);
         way_end(&way);
         way_begin(&way, &balancer);
-        CU_ASSERT_EQUAL(way.is_patient, sessions_count == 100);
+        CU_ASSERT_EQUAL(way.is_patient, sessions_count == CROWD);
         reconnect();
         CU_ASSERT_FALSE(way.is_patient);
     }
@@ -130,7 +144,9 @@ static void test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection(v
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_spares__they_come_slowly_for_a_minute_after_a_slow_handshake),
+        TEST(test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake),
+        TEST(test_spares__few_clients_dial_quickly_after_a_slow_handshake),
+        TEST(test_spares__a_short_lease_gets_as_many_tries_as_the_default_one),
         TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
         TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
         TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),

@@ -64,6 +64,7 @@ int64_t probe_due_at(const struct remote *member);
 void probe_tick(struct remote *member);
 
 /* standby.c */
+bool search_is_crowded(const struct client_search *s);
 /* A random time by which to put off a dial that the whole crowd makes. */
 int64_t standby_delay_ns(struct client_search *s);
 /* The same for the move to a new leader. */

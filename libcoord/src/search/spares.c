@@ -11,6 +11,7 @@ enum {
     SPARE_MORE_MS = 40,     /* for each one so far */
     SPARE_UNSURE_MS = 1000, /* if there may be one, and at most after a quick handshake */
     SPARE_SLOW_MS = 2000,   /* at most, after a slow handshake */
+    SPARE_SLOW_PART = 6,    /* of the lease: likewise */
     UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
     REMEMBERED_MS = 60000,  /* a slow handshake says nothing of the servers' load after that */
 };
@@ -27,13 +28,22 @@ int64_t spares_handshake_ns(const struct remote *r)
     return is_recent ? r->spares.took_ns : 0;
 }
 
-/* A slow handshake shows a lack of CPU time, and further ones would add to it. */
+/* In a crowd, a slow handshake shows a lack of CPU time, and further ones would add to it. But each
+ * spare may go to a hung server, so a lease must last for several. */
+static int64_t slow_interval_ns(const struct remote *r)
+{
+    const struct client_search *s = r->search;
+    int64_t most_ns = search_is_crowded(s) ? ms_to_ns(SPARE_SLOW_MS) : 0;
+    if (s->sessions_count > 0)
+        most_ns = ns_min(most_ns, ms_to_ns(s->ttl_ms) / SPARE_SLOW_PART);
+    return ns_min(2 * spares_handshake_ns(r), most_ns);
+}
+
 static int64_t interval_ns(const struct remote *r)
 {
     int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
     ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    int64_t slow_ns = ns_min(2 * spares_handshake_ns(r), ms_to_ns(SPARE_SLOW_MS));
-    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_ns) +
+    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_interval_ns(r)) +
            search_patience_ns(r->search, 0);
 }
 

@@ -28,6 +28,11 @@ void search_set_crowd(struct client_search *s, uint64_t sessions_count)
     s->spread_ns = ms_to_ns(SPREAD_MS_PER_CLIENT * ns_max((int64_t)clients_count, 1));
 }
 
+bool search_is_crowded(const struct client_search *s)
+{
+    return s->spread_ns >= ms_to_ns(CROWD_MS);
+}
+
 int64_t standby_delay_ns(struct client_search *s)
 {
     return (int64_t)prng_below(&s->prng, (uint64_t)s->spread_ns + 1);
@@ -43,7 +48,7 @@ int64_t standby_move_delay_ns(struct client_search *s)
  * balancer takes the place of a standby. */
 bool standby_has_crowd(const struct remote *r)
 {
-    return r->search->spread_ns >= ms_to_ns(CROWD_MS) && standby_is_ready(r);
+    return search_is_crowded(r->search) && standby_is_ready(r);
 }
 
 /* ---- whether one is kept ---- */
