@@ -123,7 +123,9 @@ static const char help_join[] =
 
 static const char help_set_addresses[] =
     "coordd set-addresses --dir DIR --members 1=HOST:PORT,2=HOST:PORT,...\n"
-    "    Correct the member addresses of a stopped member. The ids cannot change.\n";
+    "    Correct the member addresses of a stopped member. The ids cannot change.\n"
+    "    Never run it on copies while their originals can run: both cells would\n"
+    "    grant the same locks.\n";
 
 static const char help_restore[] =
     "coordd restore --dir DIR --address HOST:PORT FILE\n"

@@ -278,7 +278,7 @@ static void warn_about_addresses(const char *listen, const struct rpc_addresses 
                                      "accepts connections on them when they appear"));
 }
 
-static int open_port(struct process *p)
+static int open_port(struct process *p, const struct process_cell *first)
 {
     char why[RPC_WHY_BYTES] = "";
     const struct port_options options = {
@@ -295,6 +295,11 @@ static int open_port(struct process *p)
         .context = p,
     };
     enum rpc_result result = port_new(&options, &p->port, why);
+    if (result == RPC_ADDRESS_ABSENT && p->listen == p->listed && !first->is_empty) {
+        LOG_ERROR("listen", log_text("text", why),
+                  log_text("so", "this address is from the data; " SEAT_ADVICE_ON_ADDRESSES));
+        return exit_for_rpc(result);
+    }
     if (result != RPC_OK)
         return fail(result == RPC_GRPC_UNFIT ? "grpc" : "listen", exit_for_rpc(result), why);
     warn_about_addresses(p->listen, port_addresses(p->port));
@@ -319,7 +324,7 @@ int process_start(struct process *p, uint32_t count)
     if (status == COORDD_EXIT_OK)
         status = start_tls(p, first);
     if (status == COORDD_EXIT_OK)
-        status = open_port(p);
+        status = open_port(p, first);
     for (uint32_t i = 0; i < p->count && status == COORDD_EXIT_OK; i++)
         status = cell_open(&p->cells[i]);
     return status;

@@ -20,6 +20,9 @@ int seat_directory_rejoin(const struct serve_config *config, const struct store_
 int seat_directory_set_aside(const struct serve_config *config);
 /* Whether the data and the settings give the seat different addresses. Looks names up. */
 bool seat_is_misplaced(const struct serve_config *config, const struct cell_member *self);
+#define SEAT_ADVICE_ON_ADDRESSES                                                               \
+    "if all addresses changed, stop all and run `coordd set-addresses` on each, but never on " \
+    "copies while their originals can run"
 
 struct founding {
     struct seat_backup backup; /* as reported; set to the newest backup */

@@ -7,6 +7,7 @@
 
 #include "coordd/os/clock.h"
 #include "coordd/os/random.h"
+#include "coordd/seats/directory.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -218,9 +219,9 @@ static const char *find_obstacle(struct epoch_claim *c, const struct epoch_view 
                        "the data gives this seat the address %.70s, and the settings %.70s: it is "
                        "a clone, has moved, or was restored wrongly",
                        host_address(c->host), c->epoch_poll.own.address);
-        return "if all addresses changed, stop all and run `coordd set-addresses` on each; else "
-               "correct `members`, or run `coordctl member move`; after a wrong restore, run "
-               "`coordd recover --force --config FILE`; rehearse with `coordd restore --clone`";
+        return SEAT_ADVICE_ON_ADDRESSES
+            "; else correct `members`, or run `coordctl member move`; after a wrong restore, run "
+            "`coordd recover --force --config FILE`; rehearse with `coordd restore --clone`";
     }
     if (is_marked(c, MARK_OVERTAKEN)) {
         (void)snprintf(c->text, sizeof c->text,

@@ -120,6 +120,10 @@ class Names(unittest.TestCase):
         self.wait_for(self.alpha, " started ")
         self.assertRegex(self.alpha.said(), "warning listen .*127.0.1.1.*only to loopback")
 
+    def test_a_server_whose_address_is_gone_names_the_mend_and_its_danger(self):
+        self.hosts.write_text("192.0.2.1 alpha\n")
+        self.expect_failure(NO_ADDRESS, "`coordd set-addresses` on each, but never on copies")
+
     def test_addresses_that_appear_late(self):
         self.dns.close()
         self.hosts.write_text("")
