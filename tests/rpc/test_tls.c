@@ -250,7 +250,8 @@ static void test_tls__bytes_survive_full_buffers_and_small_reads(void)
     secure_free(s);
 }
 
-/* Newer versions of gRPC read sockets in a pool of threads, which run other users of OpenSSL too. */
+/* Newer versions of gRPC read sockets in a pool of threads, which run other users of OpenSSL too.
+ */
 static void test_tls__an_error_that_other_code_left_in_the_thread_ends_no_connection(void)
 {
     static char bytes[1 << 20];
