@@ -14,6 +14,7 @@ import tree
 
 CLIENTS = pathlib.Path(tree.ROOT, "libcoord")
 PAGES = {"C": "../man/index.md", "Python": "python/index.html", "Go": "go.md", "Java": "java/index.html", "JavaScript": "js/index.html"}
+VERSION = subprocess.check_output([pathlib.Path(tree.ROOT, "tools/release/version")], text=True).strip()
 PYTHON_MODULES = "coord", "coord.aio", "coord.testing"
 
 
@@ -21,7 +22,7 @@ def _python(build: pathlib.Path, out: pathlib.Path) -> None:
     """Sphinx imports the package, which needs its compiled extension."""
     with tempfile.TemporaryDirectory() as source:
         pathlib.Path(source, "conf.py").write_text(
-            "project = 'Coord'\nextensions = ['sphinx.ext.autodoc']\ndefault_role = 'literal'\nautodoc_mock_imports = ['pytest']\n"
+            f"project = 'Coord'\nrelease = '{VERSION}'\nextensions = ['sphinx.ext.autodoc']\ndefault_role = 'literal'\nautodoc_mock_imports = ['pytest']\n"
             "html_show_copyright = html_copy_source = False\n", "utf-8")
         pathlib.Path(source, "index.rst").write_text("Python\n======\n" + "".join(
             f"\n{name}\n{'-' * len(name)}\n\n.. automodule:: {name}\n   :members:\n   :undoc-members:\n"
@@ -38,6 +39,7 @@ def _go(page: pathlib.Path) -> None:
         html = subprocess.check_output(["godoc", f"-url=/pkg/{package}/"], cwd=CLIENTS / "go", text=True, env=os.environ | {"GOPROXY": "off"})
         body, = re.findall(r'(?s)(<div id="short-nav">.*?)(?:<h2 id="pkg-subdirectories">|<div id="footer">)', html)
         body = re.sub(r'(?s)<(script)\b.*?</script>|<div class="collapsed">.*?</div>|<h3>Package files</h3>.*?</p>', "", body)
+        body = re.sub(r'<div id="(example_\w*)"[^>]*>', r'<a id="\1"></a>', body)
         body = re.sub(r'(?s)<div id="(short-nav|pkg-callgraph)".*?</div>|</?div\b[^>]*>| ▾| title="Click.*?"|<a class="permalink".*?</a>', "", body)
         body = re.sub(r'(?s)<a href="/src/[^"]*">(.*?)</a>', r"\1", body)
         body = re.sub(rf'href="(?:/pkg)?/{re.escape(module)}/?#?', 'href="#', body)
@@ -50,7 +52,7 @@ def _go(page: pathlib.Path) -> None:
 
 
 def _java(out: pathlib.Path) -> None:
-    subprocess.run(["javadoc", "-quiet", "-Xdoclint:all,-missing", "-notimestamp", "-encoding", "UTF-8", "-windowtitle", "Coord",
+    subprocess.run(["javadoc", "-quiet", "-Xdoclint:all,-missing", "-notimestamp", "-encoding", "UTF-8", "-windowtitle", f"Coord {VERSION}",
                     "-d", out, "-classpath", "/usr/share/java/gson.jar", "-sourcepath", CLIENTS / "java/src/main/java",
                     "-subpackages", "coord"], check=True)
 
@@ -63,7 +65,7 @@ def _javascript(out: pathlib.Path) -> None:
         pathlib.Path(top, "tsconfig.json").write_text(json.dumps({"files": entries, "compilerOptions": {
             "strict": True, "target": "es2022", "lib": ["es2022"], "module": "node16", "skipLibCheck": True, "types": ["node"],
             "typeRoots": [str(npm_tools.NPM / "node_modules/@types")]}}), "utf-8")
-        subprocess.run([npm_tools.NPM / "node_modules/.bin/typedoc", "--name", "coord-client", "--readme", CLIENTS / "js/README.md",
+        subprocess.run([npm_tools.NPM / "node_modules/.bin/typedoc", "--name", f"coord-client {VERSION}", "--readme", CLIENTS / "js/README.md",
                         "--disableSources", "--logLevel", "Warn", "--out", out, *entries], cwd=top, check=True)
 
 

@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import threading
 import unittest
 
@@ -27,6 +28,10 @@ class Site(unittest.TestCase):
     def test_search_finds_functions_and_terms_and_no_table_is_cut_off(self):
         done = cell.run([cell.ROOT + "/tools/dev/site", os.path.dirname(cell.BIN)], 300)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        for script in re.findall(r'src="([^"]*\.js)"', (SITE / "index.html").read_text()):
+            self.assertTrue((SITE / script).exists(), script)
+        go = (SITE / "api/go.html").read_text()
+        self.assertEqual(set(re.findall(r'href="#(example_\w+)"', go)) - set(re.findall(r'id="(\w+)"', go)), set())
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Quiet, directory=SITE)))
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
