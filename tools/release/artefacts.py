@@ -2,6 +2,7 @@
 
 import dataclasses
 import hashlib
+import os
 import pathlib
 import shutil
 import tarfile
@@ -94,6 +95,9 @@ def site(release: Release) -> None:
 
 
 def notes_and_checksums(release: Release) -> None:
-    (release.files / "RELEASE-NOTES.md").write_text(versions.notes(), "utf-8")
+    """Outside a workflow the project has no address, and the notes' links are relative to the source archive."""
+    server, repository = os.environ.get("GITHUB_SERVER_URL"), os.environ.get("GITHUB_REPOSITORY")
+    address = f"{server}/{repository}/blob/v{release.version}/" if server and repository else ""
+    (release.files / "RELEASE-NOTES.md").write_text(versions.notes(address), "utf-8")
     (release.files / "SHA256SUMS").write_text("".join(
         f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in sorted(release.files.iterdir())), "utf-8")

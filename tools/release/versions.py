@@ -51,9 +51,10 @@ def current() -> str:
     return found[1] + (found[2] or "")
 
 
-def notes() -> str:
-    """The changelog's newest section."""
-    return "## " + re.split(r"(?m)^## ", read("CHANGELOG.md"))[1].rstrip() + "\n"
+def notes(address: str) -> str:
+    """The changelog's newest section for a release page, which shows each line break. `address` goes before relative links."""
+    section = "## " + re.split(r"(?m)^## ", read("CHANGELOG.md"))[1].rstrip() + "\n"
+    return re.sub(r"(?<=\]\()(?!\w+://)", lambda _: address, re.sub(r"\n +(?=[^ -])", " ", section))
 
 
 def _forms(version: str) -> dict[str, str]:
@@ -80,9 +81,15 @@ def _changelog(number: str, is_release: bool) -> str:
         raise Refused(f"{number} is not above the release {last[1]}")
     if is_same and is_open != is_release:
         return text
+    if re.search(rf"(?m)^{re.escape(number)} ", read("tools/release/releases.txt")):
+        raise Refused(f"{number} is released already; give the next version")
     date = datetime.datetime.now(datetime.timezone.utc).date().isoformat()
     heading = f"## {number} ({date if is_release else UNRELEASED})"
     rest = text[newest.end():] if is_open or is_same else f"\n\n{NEW_SECTION}{text[newest.start():]}"
+    if is_release:
+        rest = re.sub(r"(?m)^### .*\n\n(?=###? )", "", rest)  # the parts that stayed empty
+        if rest.lstrip().startswith("## "):
+            raise Refused(f"the changelog says nothing of {number}; set {number}-dev first, and fill its section")
     return text[:newest.start()] + heading + rest
 
 

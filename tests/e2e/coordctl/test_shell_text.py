@@ -82,7 +82,7 @@ class Text(unittest.TestCase):
         for words in (["--"], ["--", "-"], ["-pp"], ["--par"], ["--deadline=9s"],
                       ["-o", "json", "-p"], ["-p", "-o", "json"], ["new", "-h"]):
             self.assertIn(self.cell.ctl("put", "/kept", *words).returncode, (1, 2), words)
-        self.assertIn("coordctl 0.", self.cell.ok("rm", "/kept", "--version"))
+        self.assertRegex(self.cell.ok("rm", "/kept", "--version"), r"coordctl \d+\.")
         self.assertEqual(self.cell.ok("get", "/kept"), "old\n")
         self.assertEqual(self.cell.json("put", "/kept", input="")["content_bytes"], 0)
 

@@ -47,7 +47,7 @@ def _git(*arguments, **options):
 class Release:
     def __init__(self, version: str, formats: tuple[int, ...]) -> None:
         self.version = version
-        self.commit = COMMITS[version + ".0"]
+        self.commit = [commit for number, commit in COMMITS.items() if number.startswith(version + ".")][-1]  # with its last patch
         self.formats = formats  # the feature levels that it added, or else its highest
         self.level = formats[-1]
         self.stored = os.path.join(E2E, "release", version + ".tar.xz")  # see release/make.py
