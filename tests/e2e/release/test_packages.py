@@ -131,7 +131,10 @@ class Packages(manual.Page):
             if self.query("sum(rate(coord_write_duration_seconds_count[1m])) > 0"):
                 empty.difference_update([expression for expression in empty if self.query(expression)])
             return not empty
+        member = json.loads(self.ctl("member ls -o json").stdout)["members"][0]["id"]
+        self.assertEqual(self.ctl(f"member set {member} --priority 1").returncode, 0)  # one query shows only such members
         cell.until(all_have_data, 30, empty)
+        self.assertEqual(self.ctl(f"member set {member} --priority 0").returncode, 0)
         self.assertEqual(self.query('ALERTS{alertstate="firing"}'), [])
         self.admin.run("promtool check config /etc/prometheus/prometheus.yml")
         for number in self.servers:
