@@ -14,6 +14,7 @@ from support.forwarding import forward
 LEASE_S = 20
 ROUND_TRIP_S = 0.05
 REQUESTS = 15
+BUSY_MS = 500  # the grants that an idle or new leader got bind its followers for longer
 
 
 def high_sockets(server):
@@ -22,18 +23,23 @@ def high_sockets(server):
     return [fd for fd in os.listdir(f"/proc/{server.pid}/fd") if int(fd) >= end - 128]
 
 
+def waits_ms(writer, first):
+    return [int(line.split()[2]) for line in writer.lines()[first:]]
+
+
 class DeadLeader(unittest.TestCase):
     def test_it_is_replaced_long_before_its_lease_ends(self):
         own = self.enterContext(cell.Cell(options=("--lease-ms", str(1000 * LEASE_S))))
         with own.begin("lock", "/held") as holder, cell.Writer(own, "/w") as writer:
             sequencer = holder.line()
             for _ in range(2):
-                writer.line(len(writer.lines()) + 20)
+                first = len(writer.lines())
+                cell.until(lambda: sum(waits_ms(writer, first)) >= BUSY_MS, LEASE_S, "the writer has kept the leader busy")
                 leader = own.leader()
                 first = len(writer.lines())
                 leader.kill()
                 writer.line(len(writer.lines()) + 2, seconds=LEASE_S)
-                slowest_ms = max(int(line.split()[2]) for line in writer.lines()[first:])
+                slowest_ms = max(waits_ms(writer, first))
                 cell.check_speed("the write across the kill, ms", slowest_ms, 300)
                 self.assertLess(slowest_ms, 1000 * LEASE_S / 2)
             writer.end()
