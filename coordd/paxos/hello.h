@@ -13,6 +13,7 @@
  *        the ballot, and break RC1 (reconfigure.c) after its upgrade.
  *   HE4  from LEVEL_ACCESS on it gets none at all. A program of level 2 would skip the list that
  *        it cannot decode, and apply the commands behind it as unknown.
+ *   HE5  a founder that loses its link does not lower the level at which a new cell opens.
  *
  * Encoded little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer (1),
  * the list: length (4) and bytes, from level 3 on the Unix time in ms (8), and from release 0.6.0

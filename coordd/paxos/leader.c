@@ -189,9 +189,13 @@ static bool raises_level(struct paxos *p, struct paxos_effects *out)
 {
     uint32_t level = p->config.level;
 
-    for (uint32_t i = 0; i < p->membership.places; i++)
-        if (hello_level(p, i) < level)
-            level = hello_level(p, i);
+    for (uint32_t i = 0; i < p->membership.places; i++) {
+        uint32_t told = p->hellos.peers[i].level;
+        uint32_t known = told != 0 ? told : p->leader.peers[i].held_level;
+
+        if (i != p->membership.self && known < level)
+            level = known;
+    }
     if (!paxos_level_on_hold(p))
         record_raise(p, level, out);
     if (paxos_level_due(p)) {
@@ -496,7 +500,10 @@ void leader_on_accepted(struct paxos *p, uint32_t from, const struct message *m,
     if (m->held < l->next_slot && (m->held > peer->held || m->held >= peer->flow.next)) {
         /* The second also without the first: what it held once, lost, and got back
          * from another. */
-        peer->held = m->held > peer->held ? m->held : peer->held;
+        if (m->held > peer->held) {
+            peer->held = m->held;
+            peer->held_level = hello_level(p, from);
+        }
         flow_on_held(&peer->flow, m->held, p->config.lease_ms, p->config.heartbeat_ms, p->now_ns);
         stall_on_held(p, from);
         l->dirty = true;

@@ -30,8 +30,9 @@ enum {
 struct leader_peer {
     struct flow flow;
     struct stall_peer stall;
-    uint64_t held; /* durable there: chosen or accepted in this ballot; 0: not known */
-    bool granting; /* its last answer granted the lease */
+    uint64_t held;       /* durable there: chosen or accepted in this ballot; 0: not known */
+    uint32_t held_level; /* of the program that stored `held`; it outlasts the link */
+    bool granting;       /* its last answer granted the lease */
     uint64_t answered_round;
     int64_t listed_ns;            /* since when this leader has had it as a peer */
     int64_t answered_ns;          /* sending time of the latest round it answered */

@@ -57,6 +57,43 @@ static void test_levels__a_cell_opens_at_the_level_that_all_founders_know(void)
     }
 }
 
+static bool lose_hellos(struct cluster *cluster, struct letter *l)
+{
+    (void)cluster;
+    return l->message.kind == MESSAGE_HELLO;
+}
+
+/* The founder has stored the first entry and is gone when the last founder stores it. */
+static void test_levels__a_founder_that_loses_its_link_does_not_lower_the_level(void)
+{
+    for (int is_back = 0; is_back <= 1; is_back++) {
+        int leader = -1;
+
+        c = cluster_new_at(5, LEVEL_LATEST);
+        for (int ms = 0; ms < 2000 && leader < 0; ms++) {
+            cluster_run(c, 1);
+            for (int i = 0; i < 5; i++)
+                leader = paxos_role(core(i)) == PAXOS_LEADER ? i : leader;
+        }
+        CU_ASSERT_TRUE_FATAL(leader >= 0);
+        int slow = (leader + 1) % 5, gone = (leader + 2) % 5;
+        cluster_disk(c, slow, true);
+        cluster_run(c, 50);
+        CU_ASSERT_FALSE(paxos_can_propose(core(leader)));
+        cluster_crash(c, gone);
+        cluster_run(c, 2);
+        c->intercept = is_back ? lose_hellos : NULL;
+        if (is_back)
+            cluster_start(c, gone);
+        cluster_disk(c, slow, false);
+        cluster_run(c, 5);
+        c->intercept = NULL;
+        CU_ASSERT_EQUAL_FATAL(cluster_leader(c, 2000), leader);
+        CU_ASSERT_EQUAL(paxos_members(core(leader))->level, LEVEL_LATEST);
+        cluster_free(c);
+    }
+}
+
 static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
 {
     int leader = begin_mixed(LEVEL_FIRST);
@@ -89,12 +126,6 @@ static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
 static bool has_reported_an_old_peer(int i)
 {
     return (c->machines[i].notes_mask >> PAXOS_NOTE_LOW_LEVEL & 1) != 0;
-}
-
-static bool lose_hellos(struct cluster *cluster, struct letter *l)
-{
-    (void)cluster;
-    return l->message.kind == MESSAGE_HELLO;
 }
 
 static void test_levels__only_an_old_program_is_reported_as_old(void)
@@ -310,6 +341,7 @@ static void test_levels__an_outdated_hello_that_arrives_last_is_corrected(void)
 
 static const struct test_case cases[] = {
     TEST(test_levels__a_cell_opens_at_the_level_that_all_founders_know),
+    TEST(test_levels__a_founder_that_loses_its_link_does_not_lower_the_level),
     TEST(test_levels__no_list_before_a_quorum_has_stored_the_level),
     TEST(test_levels__only_an_old_program_is_reported_as_old),
     TEST(test_levels__an_old_program_has_no_vote_until_it_is_upgraded),
