@@ -32,8 +32,8 @@ static void check_request(const struct request_text *text, const struct request 
     DEMAND(q->wait_ms >= 0 && q->wait_ms <= REQUEST_WAIT_MS_MAX);
     DEMAND((text->if_match != NULL) == (q->if_match.any || q->if_match.count == 1));
     if (strcmp(text->method, "GET") == 0)
-        DEMAND(o == OP_GET || o == OP_CHILDREN || o == OP_LEADER || o == OP_CHECK ||
-               o == OP_READY || o == OP_OPENAPI);
+        DEMAND(o == OP_GET || o == OP_CHILDREN || o == OP_LEADER || o == OP_HOLDERS ||
+               o == OP_CHECK || o == OP_READY || o == OP_OPENAPI);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
