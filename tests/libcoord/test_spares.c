@@ -102,6 +102,35 @@ static void test_spares__a_short_lease_gets_as_many_tries_as_the_default_one(voi
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 4);
 }
 
+static uint32_t dials_with_lease_left(int64_t left_ms, int64_t waited_ms)
+{
+    way_lease_left(&search, &way, ms_to_ns(left_ms));
+    reconnect();
+    pass_ms(waited_ms);
+    return dials_count;
+}
+
+/* A hung server is noticed with 5 s of the lease left, and a job is stopped with 2 s left. */
+static void test_spares__a_crowd_dials_quickly_when_the_lease_runs_out(void)
+{
+    begin(SLOW_MS, CROWD);
+    CU_ASSERT_EQUAL(dials_with_lease_left(5000, 3000), 8);
+    begin(SLOW_MS, CROWD);
+    CU_ASSERT_EQUAL(dials_with_lease_left(5800, 900), 1);
+    pass_ms(200);
+    CU_ASSERT_EQUAL(dials_count, 2);
+    begin(SLOW_MS, CROWD);
+    CU_ASSERT_EQUAL(dials_with_lease_left(TTL_MS, SLOW_MS - 100), 1);
+}
+
+static void test_spares__a_crowd_dials_slowly_again_after_it_has_attached(void)
+{
+    begin(SLOW_MS, CROWD);
+    (void)dials_with_lease_left(3000, SLOW_MS);
+    attach(CROWD);
+    CU_ASSERT_EQUAL(dials_with_lease_left(TTL_MS, SLOW_MS - 100), 1);
+}
+
 static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
 {
     for (uint32_t slot = 0; slot <= 1; slot++) {
@@ -147,6 +176,8 @@ int main(int argc, char **argv)
         TEST(test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake),
         TEST(test_spares__few_clients_dial_quickly_after_a_slow_handshake),
         TEST(test_spares__a_short_lease_gets_as_many_tries_as_the_default_one),
+        TEST(test_spares__a_crowd_dials_quickly_when_the_lease_runs_out),
+        TEST(test_spares__a_crowd_dials_slowly_again_after_it_has_attached),
         TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
         TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
         TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),

@@ -92,8 +92,9 @@ static void make_stream(struct coord_session *s)
 {
     if (!turn_take(s))
         return;
-    (void)search_enter(s->client);
+    struct client_search *search = search_enter(s->client);
     s->way.kind = WAY_SESSION;
+    way_lease_left(search, &s->way, client_session_safe_ns(s->pure, now_ns()));
     way_begin(&s->way, &s->target->remote);
     s->stream = conn_open_way(&s->way, &session_stream_calls, session_ref(s));
     s->alone = s->way.is_alone && conn_of(s->way.server)->keepalive == NULL;

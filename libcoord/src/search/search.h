@@ -149,6 +149,7 @@ struct client_search {
     struct remote *forwarder; /* the last that has forwarded for this client */
     bool has_proxy;
     int64_t members_until_ns; /* forwarder.c; 0: no member's address has failed */
+    int64_t lease_until_ns;   /* the first to end, of the sessions that search; or NEVER_NS */
 
     /* standby.c */
     uint32_t sessions_count; /* of this client, with a lease */

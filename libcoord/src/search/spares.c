@@ -7,13 +7,14 @@
 #include "libcoord/src/search/inner.h"
 
 enum {
-    SPARE_MS = 250,         /* between two, if there is no other way into the cell */
-    SPARE_MORE_MS = 40,     /* for each one so far */
-    SPARE_UNSURE_MS = 1000, /* if there may be one, and at most after a quick handshake */
-    SPARE_SLOW_MS = 2000,   /* at most, after a slow handshake */
-    SPARE_SLOW_PART = 6,    /* of the lease: likewise */
-    UNUSED_MS = 2000,       /* after the last stream was opened, unless one still stands */
-    REMEMBERED_MS = 60000,  /* a slow handshake says nothing of the servers' load after that */
+    SPARE_MS = 250,           /* between two, if there is no other way into the cell */
+    SPARE_MORE_MS = 40,       /* for each one so far */
+    SPARE_UNSURE_MS = 1000,   /* if there may be one, and at most after a quick handshake */
+    SPARE_SLOW_MS = 2000,     /* at most, after a slow handshake */
+    SPARE_SLOW_PART = 6,      /* of the lease: likewise */
+    SPARE_HURRY_PERCENT = 40, /* of the lease: in this last part, spares do not slow down */
+    UNUSED_MS = 2000,         /* after the last stream was opened, unless one still stands */
+    REMEMBERED_MS = 60000,    /* a slow handshake says nothing of the servers' load after that */
 };
 
 static void note_handshake(struct remote *r, const struct dialled *c)
@@ -39,12 +40,21 @@ static int64_t slow_interval_ns(const struct remote *r)
     return ns_min(2 * spares_handshake_ns(r), most_ns);
 }
 
-static int64_t interval_ns(const struct remote *r)
+static int64_t interval_ns(const struct remote *r, int64_t slow_ns)
 {
     int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
     ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_interval_ns(r)) +
+    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_ns) +
            search_patience_ns(r->search, 0);
+}
+
+/* When to follow a connection that no server has answered. A balancer shares its turns among all
+ * clients, so in a crowd some are passed to a hung server several times in a row (SR6). */
+static int64_t next_dial_at(const struct remote *r, int64_t dialled_ns)
+{
+    const struct client_search *s = r->search;
+    int64_t hurry_ns = s->lease_until_ns - ms_to_ns(s->ttl_ms) * SPARE_HURRY_PERCENT / 100;
+    return dialled_ns + interval_ns(r, ns_min(slow_interval_ns(r), hurry_ns - dialled_ns));
 }
 
 /* A forwarder greets each stream at once, however slow the leader is. */
@@ -106,7 +116,7 @@ static void await_answered(struct remote *r)
     for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
         if (r->connections[slot].answered_ns == 0 && r->connections[slot].since_ns < at_ns)
             remote_hang_up(r, slot);
-    r->spares.next_ns = ns_max(r->spares.next_ns, at_ns + interval_ns(r));
+    r->spares.next_ns = ns_max(r->spares.next_ns, at_ns + interval_ns(r, slow_interval_ns(r)));
 }
 
 static void dial(struct remote *r)
@@ -144,7 +154,7 @@ void spares_tick(struct remote *r)
         return;
     if (!is_queued)
         dial(r);
-    r->spares.next_ns = r->search->now_ns + interval_ns(r);
+    r->spares.next_ns = next_dial_at(r, r->search->now_ns);
 }
 
 void spares_want(struct remote *r, int64_t from_ns)
@@ -164,5 +174,5 @@ void spares_back_up(struct remote *r)
 {
     bool may_balance = r->search->has_cell ? r->is_proxy : r->search->given_count == 1;
     if (may_balance && is_silent(r))
-        spares_want(r, r->connections[0].since_ns + interval_ns(r));
+        spares_want(r, next_dial_at(r, r->connections[0].since_ns));
 }

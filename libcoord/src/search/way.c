@@ -38,6 +38,12 @@ static struct remote *first_choice(struct way *w)
     return standby != NULL ? standby : forwarder;
 }
 
+void way_lease_left(struct client_search *s, const struct way *w, int64_t left_ns)
+{
+    if (w->has_lease)
+        s->lease_until_ns = ns_min(s->lease_until_ns, s->now_ns + left_ns);
+}
+
 void way_begin(struct way *w, struct remote *target)
 {
     CHECK(!w->is_open);
@@ -202,6 +208,7 @@ void way_attached(struct way *w, const struct way_lease *lease)
     if (lease != NULL) {
         w->target = leader_behind(w, lease->term);
         standby_attached(w, lease);
+        s->lease_until_ns = NEVER_NS;
     }
     forwarder_worked(w->target, w->server, !w->is_by_standby);
     remote_led(w->server, w->connection);

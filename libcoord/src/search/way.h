@@ -59,6 +59,8 @@ enum way_verdict {
 };
 
 void way_begin(struct way *w, struct remote *target);
+/* Before way_begin of a session: its lease lasts so much longer. */
+void way_lease_left(struct client_search *s, const struct way *w, int64_t left_ns);
 /* The server has refused the stream unseen, and gets another. */
 void way_renew(struct way *w);
 void way_end(struct way *w);

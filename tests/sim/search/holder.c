@@ -151,7 +151,7 @@ static void connect_to(struct holder *h, const struct client_effect *e)
 {
     struct way *w = &h->way;
     drop(h);
-    (void)enter(h);
+    way_lease_left(enter(h), w, client_session_safe_ns(h->session, h->fleet->now_ns));
     way_begin(w, remote_at(h, e->address));
     fleet_check_way(h);
     leave(h);
