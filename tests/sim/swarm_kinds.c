@@ -298,6 +298,9 @@ void swarm_regions(struct swarm *s, struct prng *p)
     uint32_t least_ms = 3 * s->region_trip_ms;
     if ((s->lease_ms == 0 ? PAXOS_LEASE_MS_DEFAULT : s->lease_ms) < least_ms)
         s->lease_ms = least_ms;
+    /* The hashes must arrive before the next comparison, which in a real cell comes after 5 s. */
+    if (s->compare_ms != 0 && s->compare_ms < least_ms)
+        s->compare_ms = least_ms;
     if (s->slow_sync_ms != 0 && s->slow_sync_ms < 3 * s->lease_ms)
         s->slow_sync_ms = 3 * s->lease_ms;
     if (often(p, 25)) {
