@@ -19,6 +19,7 @@ static void dial(struct sim *s, uint32_t host)
     relay->channel =
         channel_open(s, host, relay->server, REPLICA_STREAM_ZOOKEEPER, ZOOKEEPER_OWNER);
     relay->server = NET_NOBODY;
+    relay->tree_was_seen = s->zookeeper->acknowledged != 0;
     m.root = root;
     m.probe = 1;
     put_message(&relay->out, &m.base);
@@ -83,7 +84,8 @@ static void take_reply(struct sim *s, uint32_t host, const Coord__V1__ZooKeeperR
 {
     struct zk_world *w = s->zookeeper;
     /* Until somebody has seen the tree, the leader may not know that it is chosen. */
-    if (m->begun != NULL && m->begun->status != COORD__V1__STATUS__OK && w->acknowledged != 0)
+    if (m->begun != NULL && m->begun->status != COORD__V1__STATUS__OK &&
+        w->relays[host].tree_was_seen)
         journal_fail(&s->journal, VERDICT_SAFETY, "a relay is refused: %s", m->begun->message);
     for (size_t i = 0; i < m->n_items; i++)
         for (uint32_t k = 0; k < s->swarm.zookeeper_clients; k++)

@@ -130,8 +130,9 @@ struct zk_client {
 };
 
 struct zk_relay_model {
-    uint64_t channel; /* 0: none */
-    uint32_t server;  /* to ask next, or NET_NOBODY */
+    bool tree_was_seen; /* by any client, before this stream began */
+    uint64_t channel;   /* 0: none */
+    uint32_t server;    /* to ask next, or NET_NOBODY */
     struct buffer out;
 };
 
