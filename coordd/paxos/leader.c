@@ -416,6 +416,15 @@ static bool outlasts_the_pause(const struct paxos *p)
     return bytes > PROMISE_PAUSE_MS * PROMISE_BYTES_PER_MS;
 }
 
+/* Entries are answered only after a sync. So they replace heartbeats only while grants arrive
+ * (ST1). */
+static bool entries_replace_heartbeats(const struct paxos *p)
+{
+    int64_t granted_ns = ns_max(p->leader.lease.granted_ns, p->leader.began_ns);
+
+    return p->now_ns - lease_ns(p) / LEADER_OVERDUE_PART <= granted_ns;
+}
+
 void leader_flush(struct paxos *p, struct paxos_effects *out)
 {
     struct leader *l = &p->leader;
@@ -434,6 +443,8 @@ void leader_flush(struct paxos *p, struct paxos_effects *out)
         while ((mask = send_entries(p, i, out)) != 0)
             told |= mask;
     }
+    if (!entries_replace_heartbeats(p))
+        told = 0;
     if (heartbeat)
         send_heartbeats(p, told, out);
     if (heartbeat || (told == membership_others(&p->membership) && told != 0)) {

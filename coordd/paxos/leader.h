@@ -21,6 +21,7 @@ enum {
     LEADER_ROUNDS = 512,     /* rounds whose sending times are remembered */
     LEADER_ROUND_MIN_MS = 2, /* a round is shared by what is sent within this time */
     LEADER_STALL_LEASES = 4, /* without getting on, if another would: step down */
+    LEADER_OVERDUE_PART = 3, /* of a lease without a quorum's grants: send empty heartbeats */
     LEADER_DEAF_LEASES = 2,  /* without a quorum's answers: step down */
 };
 

@@ -94,6 +94,24 @@ static void test_stall__the_leader_stays_while_all_disks_hang(void)
     }
 }
 
+/* A distant quorum has a wide window, so every round can carry an entry for a long time. */
+static void test_stall__it_stays_while_each_round_has_an_entry_that_waits_for_a_sync(void)
+{
+    enum { ONE_WAY_MS = LEASE_MS / 7, WRITE_MS = 40 };
+
+    c = cluster_new(5);
+    c->delay_ms = ONE_WAY_MS;
+    old = leader_of(c);
+    cluster_run(c, 1000);
+    ballot = paxos_ballot(c->machines[old].paxos);
+    hang(ALL);
+    for (int ms = 0; ms < STALL_MS; ms += WRITE_MS) {
+        CU_ASSERT_TRUE_FATAL(cluster_propose(c, old, "a"));
+        CU_ASSERT_TRUE_FATAL(stays(WRITE_MS));
+    }
+    cluster_free(c);
+}
+
 static void test_stall__it_stays_exactly_if_no_majority_without_it_can_store(void)
 {
     for (uint32_t mask = 1; mask <= ALL; mask++) {
@@ -239,6 +257,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_stall__the_leader_stays_while_all_disks_hang),
+        TEST(test_stall__it_stays_while_each_round_has_an_entry_that_waits_for_a_sync),
         TEST(test_stall__it_stays_exactly_if_no_majority_without_it_can_store),
         TEST(test_stall__a_leader_whose_disk_alone_hangs_goes_after_four_leases),
         TEST(test_stall__it_stays_while_slow_syncs_end_at_different_times),
