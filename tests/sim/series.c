@@ -19,7 +19,7 @@
 enum {
     JOBS_MAX = 64,
     TWICE_EVERY = 20,
-    HANGS_AFTER_S = 300, /* no run takes a hundredth of it */
+    HANGS_AFTER_S = 300, /* of CPU time, so that a busy machine fails no run */
     POLL_MS = 500,
 };
 
@@ -130,8 +130,18 @@ struct worker {
     int pipe;
     uint64_t done_count; /* runs reported */
     bool ended;
-    double heard_s;
+    double heard_s; /* its CPU time at the last outcome */
 };
+
+/* 0 if the worker has ended. */
+static double cpu_seconds(const struct worker *w)
+{
+    clockid_t clock;
+    struct timespec t;
+    if (clock_getcpuclockid(w->pid, &clock) != 0 || clock_gettime(clock, &t) != 0)
+        return 0;
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
 
 static uint64_t seed_at(const struct series *series, uint64_t index)
 {
@@ -173,7 +183,7 @@ static void start_worker(const struct series *series, struct worker *w, uint32_t
     w->pipe = ends[0];
     w->done_count = 0;
     w->ended = false;
-    w->heard_s = seconds_now();
+    w->heard_s = 0;
 }
 
 /* True when a whole outcome came. */
@@ -189,7 +199,7 @@ static bool hear(struct worker *w, struct outcome *ret)
         have += (size_t)got;
     }
     w->done_count++;
-    w->heard_s = seconds_now();
+    w->heard_s = cpu_seconds(w);
     return true;
 }
 
@@ -294,13 +304,13 @@ static bool attend(const struct series *series, struct worker *w, uint32_t index
 static void check_hanging(const struct series *series, struct worker *w, uint32_t index,
                           struct sum *sum)
 {
-    if (w->ended || seconds_now() - w->heard_s < HANGS_AFTER_S)
+    if (w->ended || cpu_seconds(w) - w->heard_s < HANGS_AFTER_S)
         return;
     memset(&sum->failed, 0, sizeof(sum->failed));
     sum->failed.seed = seed_at(series, index + w->done_count * series->jobs);
     sum->failed.verdict = VERDICT_LIVENESS;
-    snprintf(sum->failed.what, sizeof(sum->failed.what), "the run hangs: %d s without an end",
-             HANGS_AFTER_S);
+    snprintf(sum->failed.what, sizeof(sum->failed.what),
+             "the run hangs: %d s of CPU time without an end", HANGS_AFTER_S);
     sum->has_failed = true;
 }
 
