@@ -2,6 +2,7 @@
 #include "tests/sim/operator.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "tests/sim/scratch.h"
@@ -154,6 +155,14 @@ static bool take_status(struct sim *s, const Coord__V1__Admin *admin, const Coor
     return true;
 }
 
+/* An earlier attempt may have been chosen, and an old program then refuses the repeated one. The
+ * operator sees that in the list. */
+static bool is_listed_there(const struct sim *s, const Coord__V1__MemberMove *move)
+{
+    const struct cell_member *m = cell_find(&s->truth.list, move->id);
+    return m != NULL && strcmp(m->address, move->address) == 0;
+}
+
 static void finish(struct sim *s, struct operator_request *r, const Coord__V1__Answer *a,
                    struct scratch *scratch)
 {
@@ -165,6 +174,8 @@ static void finish(struct sim *s, struct operator_request *r, const Coord__V1__A
     if (accepted && !(joins ? take_joined(s, admin->join, a) : take_status(s, admin, a)))
         journal_fail(&s->journal, VERDICT_SAFETY,
                      "the answer to the operator's %s contradicts the chosen lists", name_of(r));
+    if (!accepted && r->kind == COORD__V1__ADMIN__OP_MOVE && is_listed_there(s, admin->move))
+        move_server(s, admin->move);
 }
 
 static bool is_final(enum err status)
