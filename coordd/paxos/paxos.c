@@ -56,7 +56,8 @@ void relinquish(struct paxos *p, uint32_t to, struct paxos_effects *out)
 
 /* ---- messages ---- */
 
-static void on_refused(struct paxos *p, const struct message *m, struct paxos_effects *out)
+static void on_refused(struct paxos *p, uint32_t from, const struct message *m,
+                       struct paxos_effects *out)
 {
     if (m->stranger) {
         if (p->membership.founded_slot == 0 && p->membership.list.version == 0)
@@ -64,6 +65,8 @@ static void on_refused(struct paxos *p, const struct message *m, struct paxos_ef
         return;
     }
     election_hear_ballot(p, m->ballot);
+    if (p->role == PAXOS_LEADER)
+        stall_on_lost(p, from); /* a refusal says nothing of its disk */
     if (m->lease)
         return; /* it may promise later; the attempt has a deadline of its own */
     if ((p->role == PAXOS_CANDIDATE && m->ballot > p->proposer.ballot) ||
@@ -133,7 +136,7 @@ static void on_message(struct paxos *p, const struct paxos_event *e, struct paxo
         leader_on_accepted(p, from, m, out);
         break;
     case MESSAGE_REFUSED:
-        on_refused(p, m, out);
+        on_refused(p, from, m, out);
         break;
     case MESSAGE_PROBE:
         election_on_probe(p, from, m, out);

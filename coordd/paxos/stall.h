@@ -35,7 +35,7 @@ struct paxos;
 /* Something was chosen, or nothing is outstanding. */
 void stall_on_progress(struct paxos *p);
 void stall_on_sent(struct paxos *p, uint32_t place);
-/* What it was sent has not arrived. */
+/* What it was sent has not arrived, or was refused. */
 void stall_on_lost(struct paxos *p, uint32_t place);
 /* It holds more, and its flow knows. */
 void stall_on_held(struct paxos *p, uint32_t place);

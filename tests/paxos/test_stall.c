@@ -137,6 +137,20 @@ static void test_stall__a_leader_whose_disk_alone_hangs_goes_after_four_leases(v
 }
 
 /* The followers store a slot long before the leader does, and then the cell is idle. */
+/* A restarted server refuses a new leader for one lease. */
+static void test_stall__a_member_that_refuses_entries_has_no_slow_disk(void)
+{
+    found(3);
+    cluster_isolate(c, nth(1));
+    give_work(false);
+    for (int ms = 0; ms < LEASE_MS + SOON_MS; ms++) {
+        cluster_run(c, 1);
+        cluster_feed(c, nth(1), old, &(struct message){.kind = MESSAGE_REFUSED, .lease = true});
+    }
+    CU_ASSERT_FALSE(stall_is_slow(c->machines[old].paxos, (uint32_t)nth(1)));
+    cluster_free(c);
+}
+
 static void test_stall__it_stays_while_slow_syncs_end_at_different_times(void)
 {
     found(5);
@@ -260,6 +274,7 @@ int main(int argc, char **argv)
         TEST(test_stall__it_stays_while_each_round_has_an_entry_that_waits_for_a_sync),
         TEST(test_stall__it_stays_exactly_if_no_majority_without_it_can_store),
         TEST(test_stall__a_leader_whose_disk_alone_hangs_goes_after_four_leases),
+        TEST(test_stall__a_member_that_refuses_entries_has_no_slow_disk),
         TEST(test_stall__it_stays_while_slow_syncs_end_at_different_times),
         TEST(test_stall__when_disks_return_one_by_one_the_leader_gets_its_full_time),
         TEST(test_stall__a_dead_member_would_not_do_better_but_one_that_others_reach_would),
