@@ -131,6 +131,14 @@ static void test_spares__a_crowd_dials_slowly_again_after_it_has_attached(void)
     CU_ASSERT_EQUAL(dials_with_lease_left(TTL_MS, SLOW_MS - 100), 1);
 }
 
+static void test_spares__a_lease_that_has_ended_hurries_no_later_session(void)
+{
+    begin(SLOW_MS, CROWD);
+    way_lease_left(&search, &way, 0);
+    way_close(&search, &way);
+    CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 1);
+}
+
 static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
 {
     for (uint32_t slot = 0; slot <= 1; slot++) {
@@ -178,6 +186,7 @@ int main(int argc, char **argv)
         TEST(test_spares__a_short_lease_gets_as_many_tries_as_the_default_one),
         TEST(test_spares__a_crowd_dials_quickly_when_the_lease_runs_out),
         TEST(test_spares__a_crowd_dials_slowly_again_after_it_has_attached),
+        TEST(test_spares__a_lease_that_has_ended_hurries_no_later_session),
         TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
         TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
         TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),

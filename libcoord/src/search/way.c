@@ -85,6 +85,8 @@ void way_close(struct client_search *s, struct way *w)
 {
     way_look_out(s, w, false);
     s->sessions_count -= w->has_lease;
+    if (w->has_lease) /* the others report theirs at their next attempt */
+        s->lease_until_ns = NEVER_NS;
     if (w->has_lease && s->sessions_count == 0)
         lookouts_tick(s);
     w->has_lease = false;
