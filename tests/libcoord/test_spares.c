@@ -139,6 +139,38 @@ static void test_spares__a_lease_that_has_ended_hurries_no_later_session(void)
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 1);
 }
 
+/* The balancer has passed the connection to a server that is cut off from the others. */
+static uint32_t dials_after_a_dead_end(int64_t left_ms)
+{
+    way_lease_left(&search, &way, ms_to_ns(left_ms));
+    dials_count = 0;
+    remote_misled(&balancer, balancer.number);
+    pass_ms(100);
+    return dials_count;
+}
+
+static void test_spares__a_lease_near_its_end_waits_for_no_election(void)
+{
+    for (int is_near = 0; is_near <= 1; is_near++) {
+        begin(10, CROWD);
+        balancer.forwards = true;
+        pass_ms(1000);
+        CU_ASSERT_EQUAL(dials_after_a_dead_end(is_near ? 4000 : TTL_MS), (uint32_t)is_near);
+    }
+}
+
+static void test_spares__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere(void)
+{
+    for (int is_near = 0; is_near <= 1; is_near++) {
+        begin(SLOW_MS, CROWD);
+        reconnect();
+        balancer.connections[0].state = DIAL_READY;
+        balancer.connections[0].ready_ns = balancer.connections[0].since_ns;
+        pass_ms(10);
+        CU_ASSERT_EQUAL(dials_after_a_dead_end(is_near ? 4000 : TTL_MS), (uint32_t)is_near);
+    }
+}
+
 static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
 {
     for (uint32_t slot = 0; slot <= 1; slot++) {
@@ -187,6 +219,8 @@ int main(int argc, char **argv)
         TEST(test_spares__a_crowd_dials_quickly_when_the_lease_runs_out),
         TEST(test_spares__a_crowd_dials_slowly_again_after_it_has_attached),
         TEST(test_spares__a_lease_that_has_ended_hurries_no_later_session),
+        TEST(test_spares__a_lease_near_its_end_waits_for_no_election),
+        TEST(test_spares__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere),
         TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
         TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
         TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),

@@ -37,6 +37,8 @@ void spares_want(struct remote *r, int64_t from_ns);
 void spares_back_up(struct remote *r);
 /* How long the last good connection took, or 0 if that was long ago. */
 int64_t spares_handshake_ns(const struct remote *r);
+/* From then on a lease is too near its end to put off a spare. */
+int64_t spares_hurry_at(const struct client_search *s);
 void spares_tick(struct remote *r);
 void spares_stop(struct remote *r);
 

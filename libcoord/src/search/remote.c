@@ -133,20 +133,23 @@ void remote_refused(struct remote *r, uint32_t connection, bool has_other_addres
 }
 
 /* During an election every server leads nowhere, and new handshakes would only delay the Attach.
- * So a connection that has forwarded is replaced only if it fails again after that time. */
+ * So a connection that has forwarded is replaced only if it fails again after that time, or if
+ * a lease cannot wait. */
 static bool may_await_election(struct remote *r)
 {
     if (r->dead_end_ns <= r->led_ns)
         r->dead_end_ns = r->search->now_ns;
     return r->forwards && r->led_ns != 0 && r->spares.silent_ns == 0 &&
-           r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS);
+           r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS) &&
+           r->search->now_ns < spares_hurry_at(r->search);
 }
 
 static int64_t kept_until_ns(const struct remote *r)
 {
     int64_t kept_ms = forwarder_is_only_way(r) ? MISLED_KEPT_MS_MIN : MISLED_KEPT_MS;
-    int64_t slow_ns = ns_min(4 * spares_handshake_ns(r), ms_to_ns(ELECTION_MS));
-    return ns_max(r->connections[0].since_ns + ms_to_ns(kept_ms) + slow_ns,
+    int64_t quick_ns = r->connections[0].since_ns + ms_to_ns(kept_ms);
+    int64_t slow_ns = quick_ns + ns_min(4 * spares_handshake_ns(r), ms_to_ns(ELECTION_MS));
+    return ns_max(ns_max(quick_ns, ns_min(slow_ns, spares_hurry_at(r->search))),
                   r->led_ns + ms_to_ns(LED_KEPT_MS));
 }
 

@@ -12,7 +12,7 @@ enum {
     SPARE_UNSURE_MS = 1000,   /* if there may be one, and at most after a quick handshake */
     SPARE_SLOW_MS = 2000,     /* at most, after a slow handshake */
     SPARE_SLOW_PART = 6,      /* of the lease: likewise */
-    SPARE_HURRY_PERCENT = 40, /* of the lease: in this last part, spares do not slow down */
+    SPARE_HURRY_PERCENT = 40, /* of the lease: in this last part, spares are not put off */
     UNUSED_MS = 2000,         /* after the last stream was opened, unless one still stands */
     REMEMBERED_MS = 60000,    /* a slow handshake says nothing of the servers' load after that */
 };
@@ -48,13 +48,18 @@ static int64_t interval_ns(const struct remote *r, int64_t slow_ns)
            search_patience_ns(r->search, 0);
 }
 
-/* When to follow a connection that no server has answered. A balancer shares its turns among all
- * clients, so in a crowd some are passed to a hung server several times in a row (SR6). */
+/* A balancer shares its turns among all clients, so in a crowd some are passed to a hung or cut-off
+ * server several times in a row (SR6). */
+int64_t spares_hurry_at(const struct client_search *s)
+{
+    return s->lease_until_ns - ms_to_ns(s->ttl_ms) * SPARE_HURRY_PERCENT / 100;
+}
+
+/* When to follow a connection that no server has answered. */
 static int64_t next_dial_at(const struct remote *r, int64_t dialled_ns)
 {
-    const struct client_search *s = r->search;
-    int64_t hurry_ns = s->lease_until_ns - ms_to_ns(s->ttl_ms) * SPARE_HURRY_PERCENT / 100;
-    return dialled_ns + interval_ns(r, ns_min(slow_interval_ns(r), hurry_ns - dialled_ns));
+    int64_t until_hurry_ns = spares_hurry_at(r->search) - dialled_ns;
+    return dialled_ns + interval_ns(r, ns_min(slow_interval_ns(r), until_hurry_ns));
 }
 
 /* A forwarder greets each stream at once, however slow the leader is. */
