@@ -123,6 +123,16 @@ static void test_spares__a_crowd_dials_quickly_when_the_lease_runs_out(void)
     CU_ASSERT_EQUAL(dials_with_lease_left(TTL_MS, SLOW_MS - 100), 1);
 }
 
+/* A client that started on a busy machine has measured a long round trip. */
+static void test_spares__a_long_round_trip_delays_none_when_the_lease_runs_out(void)
+{
+    for (int is_near = 0; is_near <= 1; is_near++) {
+        begin(10, CROWD);
+        search.round_trip_ms = 700;
+        CU_ASSERT_EQUAL(dials_with_lease_left(is_near ? 4000 : TTL_MS, 1900), is_near ? 6 : 1);
+    }
+}
+
 static void test_spares__a_crowd_dials_slowly_again_after_it_has_attached(void)
 {
     begin(SLOW_MS, CROWD);
@@ -217,6 +227,7 @@ int main(int argc, char **argv)
         TEST(test_spares__few_clients_dial_quickly_after_a_slow_handshake),
         TEST(test_spares__a_short_lease_gets_as_many_tries_as_the_default_one),
         TEST(test_spares__a_crowd_dials_quickly_when_the_lease_runs_out),
+        TEST(test_spares__a_long_round_trip_delays_none_when_the_lease_runs_out),
         TEST(test_spares__a_crowd_dials_slowly_again_after_it_has_attached),
         TEST(test_spares__a_lease_that_has_ended_hurries_no_later_session),
         TEST(test_spares__a_lease_near_its_end_waits_for_no_election),

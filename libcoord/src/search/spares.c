@@ -40,12 +40,16 @@ static int64_t slow_interval_ns(const struct remote *r)
     return ns_min(2 * spares_handshake_ns(r), most_ns);
 }
 
-static int64_t interval_ns(const struct remote *r, int64_t slow_ns)
+static int64_t quick_interval_ns(const struct remote *r)
 {
     int64_t ms = forwarder_is_only_way(r) ? SPARE_MS : SPARE_UNSURE_MS;
     ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    return ns_max(ms_to_ns(ns_min(ms, SPARE_UNSURE_MS)), slow_ns) +
-           search_patience_ns(r->search, 0);
+    return ms_to_ns(ns_min(ms, SPARE_UNSURE_MS));
+}
+
+static int64_t interval_ns(const struct remote *r)
+{
+    return ns_max(quick_interval_ns(r), slow_interval_ns(r)) + search_patience_ns(r->search, 0);
 }
 
 /* A balancer shares its turns among all clients, so in a crowd some are passed to a hung or cut-off
@@ -59,7 +63,7 @@ int64_t spares_hurry_at(const struct client_search *s)
 static int64_t next_dial_at(const struct remote *r, int64_t dialled_ns)
 {
     int64_t until_hurry_ns = spares_hurry_at(r->search) - dialled_ns;
-    return dialled_ns + interval_ns(r, ns_min(slow_interval_ns(r), until_hurry_ns));
+    return dialled_ns + ns_max(quick_interval_ns(r), ns_min(interval_ns(r), until_hurry_ns));
 }
 
 /* A forwarder greets each stream at once, however slow the leader is. */
@@ -121,7 +125,7 @@ static void await_answered(struct remote *r)
     for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
         if (r->connections[slot].answered_ns == 0 && r->connections[slot].since_ns < at_ns)
             remote_hang_up(r, slot);
-    r->spares.next_ns = ns_max(r->spares.next_ns, at_ns + interval_ns(r, slow_interval_ns(r)));
+    r->spares.next_ns = ns_max(r->spares.next_ns, at_ns + interval_ns(r));
 }
 
 static void dial(struct remote *r)
