@@ -430,6 +430,7 @@ void replica_step(struct replica *r, const struct replica_event *event, struct e
         dispatch(r, event);
     saving_transfer_step(r);
     replica_apply_chosen(r);
+    saving_judge_space(r);
     replica_drain(r);
     follow_leadership(r);
     sharing_step(r);

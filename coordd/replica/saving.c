@@ -64,7 +64,7 @@ static bool has_state(const struct replica *r)
     return !paxos_lost(r->paxos) && paxos_applied(r->paxos) > 0;
 }
 
-static void judge_space(struct replica *r)
+void saving_judge_space(struct replica *r)
 {
     if (checkpoint_judge_space(&r->snapshots)) {
         struct paxos_event e = {
@@ -78,7 +78,6 @@ void saving_checkpoint_step(struct replica *r)
 {
     struct snapshots *s = &r->snapshots;
 
-    judge_space(r);
     if (divergence_owes_mark(r) &&
         checkpoint_can_mark(s, divergence_trusts(r, s->transfers.in.source)))
         checkpoint_mark(s, about_now(r, s->checkpoint.slot_owed));
@@ -218,7 +217,7 @@ void saving_event(struct replica *r, const struct replica_event *e)
 
     if (e->kind == REPLICA_EVENT_SPACE) {
         checkpoint_space(s, e->low, e->room);
-        judge_space(r);
+        saving_judge_space(r);
     } else if (e->kind == REPLICA_EVENT_CHECKPOINT_TAKEN) {
         struct transfer_view v = view_of(r);
 
