@@ -82,8 +82,7 @@ class Operator:
         self.cell.boot(*servers)
 
     def restores_on_many_seats(self) -> None:
-        self.cell.power_off(*self.cell.servers)
-        self.cell.boot(*self.cell.servers)
+        self.cell.empty_all()
         self.on_each(self.some(2, 5), "restore", "--first", self.backup)
 
     def recovers_and_starts_the_old_majority(self) -> None:

@@ -145,8 +145,7 @@ class Disasters(manual.Page):
         c.boot(*c.servers[1:])
         self.follow("Recover a seat")
         c.wait_seated()
-        c.power_off(*c.servers)
-        c.boot(*c.servers)
+        c.empty_all()
         self.follow("Restore a seat")
         c.wait_seated()
 

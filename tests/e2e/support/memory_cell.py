@@ -60,6 +60,14 @@ class MemoryCell(cell.Cell):
             if os.path.exists(server.directory):
                 shutil.rmtree(server.directory)
 
+    def empty_all(self) -> None:
+        """Reboots all servers, and waits until they have unlocked their directories for a restore."""
+        self.power_off(*self.servers)
+        counts = [server.said().count(" empty seat=") for server in self.servers]
+        self.boot(*self.servers)
+        for server, count in zip(self.servers, counts):
+            says(server, " empty seat=", count + 1)
+
     def reboot(self, *servers: cell.Server) -> dict[int, int]:
         """Returns when they vote again, with the result of wait_seated."""
         self.power_off(*servers)
