@@ -557,11 +557,12 @@ void findings_of_quorum(struct findings *f, const coord_status *s, const coord_s
                              listed->unfit),
                 "stop no other member meanwhile; if this lasts, read its log and check its disk");
         else if (slowness_of_link(leader, listed) &&
-                 slowness_of_link(leader, roster_find(earlier->list, m->id)))
+                 slowness_of_link(leader, roster_find(earlier->list, m->id))) /* false for NULL */
             findings_remedy(
                 findings_add(f, WARNING, "link-latency", m->id,
                              "the link to member %u is slow: a round trip takes %" PRIu64
                              " ms, and the lease is %u ms",
+                             /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
                              m->id, listed->round_trip_us / 1000, lease_ms),
                 "repair the network; if the distance is intended, restart the members with a "
                 "larger --lease-ms");

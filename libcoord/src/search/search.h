@@ -191,6 +191,7 @@ void search_add(struct client_search *s, struct remote *r);
 static inline struct remote *search_next(const struct client_search *s, const struct remote *after)
 {
     struct list *at = after != NULL ? after->link.next : s->remotes.next;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not see list_remove change the head */
     return at != &s->remotes ? container_of(at, struct remote, link) : NULL;
 }
 /* A later member list. */
