@@ -45,7 +45,7 @@ class Drill(hosts.Hosts):
                        self.enterContext(traffic.Gateway(self.environment()))]
 
     def share_the_processors(self):
-        """A real server gives its handshakes at most half of its cores. Here they get the clients' priority, in the clients' Unix session."""
+        """A real server gives its handshakes at most half of its cores. Here they get a lower priority, in the clients' Unix session."""
         self.program("setsid", 'exec "$@"')  # for the servers and the gateway; nice compares only threads of one session
         over = threading.Event()
         self.addCleanup(over.set)

@@ -18,8 +18,9 @@ KNOCK_S, TURNED_AWAY_MAX = 0.05, 8
 OLD_HOLDERS_MAX = 5  # on a route. Those of 0.6.0 keep no standby connection, so a crowd of them loses locks if handshakes are slow.
 # After a restart, hundreds of clients want a processor for their TLS handshakes at once. Real ones have machines of their own.
 # Here they must not starve the balancers, the gateway and the test. Linux shares the processors among Unix sessions first.
-HANDSHAKE_NICE = 15
-CLIENT, OWN_MACHINE = cell.sized([], ["nice", "-n", str(HANDSHAKE_NICE)]), ["setsid"]
+CLIENT, OWN_MACHINE = cell.sized([], ["nice", "-n", "19"]), ["setsid"]
+# The servers' handshakes come after their other work, but before the clients. Otherwise each new dial would slow the handshakes that it waits for.
+HANDSHAKE_NICE = 3
 # The operator's coordctl comes last in the clients' session. Otherwise it would stop the next server while clients wait for a processor.
 OPERATOR = cell.sized([], ["chrt", "--idle", "0"])
 
