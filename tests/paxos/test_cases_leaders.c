@@ -74,6 +74,8 @@ static void test_hand_over__a_member_that_just_started_is_not_the_heir(void)
         cluster_crash(c, started);
         cluster_start(c, started);
         cluster_run(c, 150);
+        const char *why = paxos_why_no_heir(c->machines[old].paxos, (uint32_t)started + 1);
+        CU_ASSERT_TRUE(why != NULL && strstr(why, "just started") != NULL);
         cluster_step(c, old, &e);
         CU_ASSERT_EQUAL(cluster_leader(c, 50), 3 - old - started);
         cluster_free(c);
