@@ -13,6 +13,9 @@ enum {
     MANY_COUNT = 20000,
     SHARED_BY = 20,   /* sessions of a connection */
     SETTLE_MS = 5000, /* every session has been kept alive once, and more evenly */
+    /* A client dials its standby connection after 2 s, and up to 10 ms for each client. */
+    STANDBY_MS = 3000,
+    STANDBY_MS_PER_CLIENT = 10,
 };
 
 /* ---- memory, before and now ---- */
@@ -64,7 +67,8 @@ static void idle(uint32_t clients_count, uint32_t count)
         check(coord_client_open(options.endpoints, NULL, &clients[i]), "connect");
     for (uint32_t i = 0; i < count; i++)
         check(coord_session_open(clients[i % clients_count], NULL, &sessions[i]), "open a session");
-    sleep_ms(SETTLE_MS);
+    uint32_t standbys_ms = STANDBY_MS + STANDBY_MS_PER_CLIENT * clients_count;
+    sleep_ms(standbys_ms > SETTLE_MS ? standbys_ms : SETTLE_MS);
     report_memory("session", &before, count);
     meter_start();
     double with_us = servers_us_per_s(options.seconds);
