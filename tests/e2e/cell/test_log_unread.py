@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from support import cell
+from support import cell, processes
 
 PIPE_BYTES = 4096
 
@@ -62,6 +62,23 @@ class Unread(unittest.TestCase):
         own.wait_ready()
         process.terminate()
         self.assertEqual(process.wait(30), 0)
+
+
+class StarvedRelay(unittest.TestCase):
+    def test_a_test_reads_every_line_that_was_logged_before_an_answer(self):
+        with cell.Cell(members=1) as own:
+            server = own.servers[0]
+            relay, = processes.threads_named(server.pid, "relay")
+            spinner = cell.spawn(["sh", "-c", "while :; do :; done"])
+            self.addCleanup(spinner.wait)
+            self.addCleanup(spinner.kill)
+            for thread in relay, spinner.pid:
+                os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
+            os.sched_setscheduler(relay, os.SCHED_IDLE, os.sched_param(0))
+            before = server.said().count("what=opened")
+            for puts in range(1, 4):
+                own.ok("put", "/a", "1")
+                self.assertGreaterEqual(server.said().count("what=opened"), before + puts)
 
 
 class Hangup(unittest.TestCase):

@@ -208,7 +208,12 @@ class Server:
         self.process.send_signal(signal.SIGCONT)
 
     def said(self):
-        """All that it ever wrote."""
+        """All that it ever wrote. A relay thread copies each line to the log, possibly after the
+        server has answered. That thread is runnable until it has copied all lines."""
+        if self.is_running():
+            relays = processes.threads_named(self.pid, "relay")
+            until(lambda: all(processes.state_of(relay) not in ("R", "D") for relay in relays), READY_S,
+                  f"member {self.id} has written its log")
         with open(self.log, encoding="utf-8", errors="replace") as file:
             return file.read()
 

@@ -83,6 +83,16 @@ def state_of(pid):
         return "gone"
 
 
+def threads_named(pid: int, name: str) -> list[int]:
+    """The ids of the process's threads that have this name."""
+    found = []
+    for path in glob.glob(f"/proc/{pid}/task/*/comm"):
+        with contextlib.suppress(OSError), open(path, "rb") as file:
+            if file.read() == f"{name}\n".encode():
+                found.append(int(path.split("/")[-2]))
+    return found
+
+
 def is_alive(pid):
     """Running, not only waiting to be reaped. Its files stay open until its last thread ends."""
     try:
