@@ -50,13 +50,18 @@ def bootstrap(root):
           platform.freedesktop_os_release()["VERSION_CODENAME"], root], 300)
 
 
+def apt_install(root, arguments, seconds=120):
+    """The caller's TMPDIR does not exist in the root."""
+    must(["chroot", root, "apt-get", "install", "-y", "--no-install-recommends", *arguments], seconds,
+         env={**os.environ, **ENVIRONMENT, "TMPDIR": "/tmp"})
+
+
 def stock(root, debs, downloads):
     """Copies the .deb files to /srv. What they and `downloads` need goes into apt's cache, because
     the containers have no other network."""
     for deb in debs:
         shutil.copy(deb, root / "srv")
-    must(["chroot", root, "apt-get", "install", "-y", "--download-only", "--no-install-recommends",
-          *(f"/srv/{deb.name}" for deb in debs), *downloads], env={**os.environ, **ENVIRONMENT})
+    apt_install(root, ["--download-only", *(f"/srv/{deb.name}" for deb in debs), *downloads])
 
 
 def install_build(root, packages):
@@ -66,8 +71,7 @@ def install_build(root, packages):
     owners = re.findall(r"(?m)^([a-z0-9][^:\s]*):", must(["dpkg-query", "-S", *("*" + path for path in needed)]))
     (root / "etc/postgresql-common").mkdir(exist_ok=True)
     (root / "etc/postgresql-common/createcluster.conf").write_text("create_main_cluster = false\n")
-    must(["chroot", root, "apt-get", "install", "-y", "--no-install-recommends", *owners, *packages], 600,
-         env={**os.environ, **ENVIRONMENT})
+    apt_install(root, [*owners, *packages], 600)
 
 
 def own_cgroup():
