@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The scenarios for the client in Java."""
 
+import os
 import pathlib
 import signal
 import tempfile
@@ -38,6 +39,18 @@ class Java(scenarios.Suite):
             self.call("close").result()
             self.assertEqual(call.error(), "CLOSED" if how == "waits" else None)
         self.assertEqual(self.hold("lead", value="me", interrupts="waits").order("cancel").error(), "CANCELLED")
+
+    def test_a_shutdown_hook_ends_a_campaign_after_a_loss(self):
+        for hook, work, status, end in (("interrupt", "sleep", 3, "interrupted"), ("interrupt", "poll", 3, "interrupted"),
+                                        ("close", "sleep", 143, "CLOSED")):
+            with self.subTest(hook=hook, work=work), cell.Running([*self.language.command[:-1], "Exiting", self.path, hook, work],
+                                                                  env={**os.environ, "COORD_GATEWAY": self.g.url}) as leader:
+                leader.line()
+                if hook == "close":
+                    leader.process.terminate()
+                else:
+                    self.cell.ok("resign", self.path)
+                self.assertEqual((leader.wait(), leader.lines()), (status, ["leads", end]))
 
     def test_claims_start_no_threads(self):
         def threads():

@@ -66,7 +66,7 @@ class Java(Language):
     def build(self, changed: Iterable[pathlib.Path]) -> None:
         path = f"{self.top}/classes:{GSON}"
         self.command = ["java", *SHORT_LIVED_JVM, "-cp", path, "Driver"]
-        sources = list(changed) or [*self.library.glob("src/main/**/*.java"), self.driver / "Driver.java"]
+        sources = list(changed) or [*self.library.glob("src/main/**/*.java"), *self.driver.glob("*.java")]
         succeed("javac", *("-J" + option for option in SHORT_LIVED_JVM), "-cp", path, "-d", self.top / "classes", *sources)
 
 

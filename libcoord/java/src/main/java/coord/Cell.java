@@ -162,7 +162,8 @@ public final class Cell implements AutoCloseable {
    *
    * <p>{@link #close} ends it, with {@code CLOSED} unless work that is running returns normally. An
    * interrupt ends it too, with one exception: if the work has used {@link Grant#onLoss} or {@link
-   * Grant#onEnd}, an interrupt during a lost term counts as part of that loss.
+   * Grant#onEnd}, an interrupt during a lost term counts as part of that loss, unless the JVM is
+   * exiting.
    *
    * @param value what others read with {@link #leader}, such as this process's address
    */
@@ -204,12 +205,15 @@ public final class Cell implements AutoCloseable {
       campaign.remove(stop);
       grant.release();
     }
-    grant.absorbInterrupt();
+    boolean wasInterrupted = grant.absorbInterrupt() || thrown instanceof InterruptedException;
     if (campaign.isOver() && thrown != null) {
       throw Lifetime.closed(thrown);
     }
     if (campaign.isOver() || grant.loss() == null) {
       return false;
+    }
+    if (wasInterrupted && Threads.isExiting()) { // a shutdown hook may wait for this thread
+      throw new InterruptedException();
     }
     LockLostException loss = new LockLostException(grant.loss());
     if (thrown != null) {

@@ -131,12 +131,18 @@ public final class Grant implements AutoCloseable {
     return hasCallbacks && loss() != null;
   }
 
-  /** Waits until the callbacks of the loss have run, and takes their interrupt back. */
-  void absorbInterrupt() {
-    if (mayInterrupt()) {
-      Threads.awaitUninterruptibly(lease.told, Claim.RELEASE_WAIT);
-      Thread.interrupted();
+  /**
+   * Waits until the callbacks of the loss have run, and takes their interrupt back. Returns whether
+   * there was one.
+   */
+  boolean absorbInterrupt() {
+    if (!mayInterrupt()) {
+      return false;
     }
+    if (!Threads.isExiting()) { // a callback that has called System.exit never returns
+      Threads.awaitUninterruptibly(lease.told, Claim.RELEASE_WAIT);
+    }
+    return Thread.interrupted();
   }
 
   Loss loss() {

@@ -28,6 +28,16 @@ final class Threads {
     LOOKUPS.start();
   }
 
+  /** Returns whether the JVM has begun to run its shutdown hooks. */
+  static boolean isExiting() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(Thread.currentThread()); // a live thread is no hook
+      return false;
+    } catch (IllegalStateException e) {
+      return true;
+    }
+  }
+
   static void startDaemon(String name, Runnable task) {
     Thread thread = new Thread(task, name);
     thread.setDaemon(true);
