@@ -5,5 +5,6 @@ exports.oncePerHour = (cell, now, work) =>
     const done = await cell.get("/jobs/report/done");
     if (done && done.text >= hour) return;
     await work(grant.signal);
+    grant.signal.throwIfAborted(); // the work may have stopped half way
     await cell.put("/jobs/report/done", hour, { ifHeld: grant });
   });

@@ -11,7 +11,7 @@ test("the job runs again only after a loss", async () => {
     const now = new Date();
     const interrupted = oncePerHour(server.cell, now, async (signal) => {
       await server.revoke("/jobs/report");
-      await sleep(60_000, undefined, { signal });
+      while (!signal.aborted) await sleep(10);
     });
     await assert.rejects(interrupted, { code: "LOST" });
     let runs = 0;
