@@ -36,7 +36,8 @@ def _go(page: pathlib.Path) -> None:
     module = (CLIENTS / "go/go.mod").read_text("utf-8").split()[1]
     text = "# Go\n"
     for package in module, f"{module}/coordtest":
-        html = subprocess.check_output(["godoc", f"-url=/pkg/{package}/"], cwd=CLIENTS / "go", text=True, env=os.environ | {"GOPROXY": "off"})
+        html = subprocess.check_output(["godoc", f"-url=/pkg/{package}/"], cwd=CLIENTS / "go", text=True,
+                                       env=os.environ | {"GOPROXY": "off", "PATH": tree.PATH_WITH_DEBIAN_GO})
         body, = re.findall(r'(?s)(<div id="short-nav">.*?)(?:<h2 id="pkg-subdirectories">|<div id="footer">)', html)
         body = re.sub(r'(?s)<(script)\b.*?</script>|<div class="collapsed">.*?</div>|<h3>Package files</h3>.*?</p>', "", body)
         body = re.sub(r'<div id="(example_\w*)"[^>]*>', r'<a id="\1"></a>', body)

@@ -12,6 +12,8 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
+# Debian's staticcheck and godoc work only with Debian's Go, so it comes before any other.
+PATH_WITH_DEBIAN_GO = "/usr/lib/go/bin:" + os.environ.get("PATH", os.defpath)
 
 
 def files(root, suffixes=None):

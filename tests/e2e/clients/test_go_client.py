@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """The scenarios for the client in Go."""
 
+import os
+import re
+
 import scenarios
 from support import cell, clients
 
@@ -14,6 +17,12 @@ class Go(scenarios.Suite):
             call = self.hold(ttl_ms=60000)
             self.force()
             self.assertEqual(call.event("warned")["reason"], "revoked")
+
+    def test_the_long_tier_uses_the_oldest_go_that_the_module_supports(self):
+        oldest, = re.findall(r"(?m)^go (\S+)$", (self.language.library / "go.mod").read_text())
+        if cell.FULL or not os.path.isdir(f"/usr/lib/go-{oldest}"):
+            self.skipTest(f"it needs the long tier, and a Debian with Go {oldest}")
+        self.assertIn(f" go{oldest}", clients.succeed("go", "version"))
 
     def test_the_librarys_own_tests(self):
         clients.succeed("go", "test", "-vet=off", ".", cwd=self.language.library)

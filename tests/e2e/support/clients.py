@@ -15,9 +15,12 @@ from support import cell
 ROOT = pathlib.Path(cell.ROOT)
 SUITE = "tests/e2e/clients"
 GSON = "/usr/share/java/gson.jar"
-# Nothing is downloaded, and all builds share one cache.
-GO_SETTINGS = {"GOPROXY": "off", "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local",
-               "GOCACHE": str(ROOT.resolve() / "build/go-cache")}
+# Debian 12 has the oldest Go that the module supports. Tier all takes the first Go in PATH, which may be newer.
+DEBIAN_GO = "/usr/lib/go/bin"
+if not cell.FULL:
+    os.environ["PATH"] = f"{DEBIAN_GO}:{os.environ['PATH']}"
+# Nothing is downloaded. The builds use Go's usual cache, which outlasts a clone.
+GO_SETTINGS = {"GOPROXY": "off", "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local"}
 SHORT_LIVED_JVM = "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"
 
 
