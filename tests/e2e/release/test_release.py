@@ -172,8 +172,13 @@ class Format6(Format3):
     OLD, FORMAT = release.V0_5, 6
 
 
+@cell.full_only  # the long tier has the first and the last release of this format
 class Format6Of06(Format6):
     OLD = release.V0_6
+
+
+class Format6Of07(Format6):
+    OLD = release.V0_7
 
 
 class Files(AsBefore):
@@ -238,8 +243,13 @@ class FilesOf05(Files):
     OLD = release.V0_5
 
 
+@cell.full_only
 class FilesOf06(Files):
     OLD = release.V0_6
+
+
+class FilesOf07(Files):
+    OLD = release.V0_7
 
 
 class Upgrade:
@@ -402,13 +412,18 @@ class SecuredUpgradeFrom04(SecuredUpgradeFrom02):
     OLD = release.V0_4
 
 
-@cell.full_only  # 0.6 has the same feature level
+@cell.full_only  # 0.7 has the same feature level
 class SecuredUpgradeFrom05(SecuredUpgradeFrom02):
     OLD = release.V0_5
 
 
+@cell.full_only
 class SecuredUpgradeFrom06(SecuredUpgradeFrom02):
     OLD = release.V0_6
+
+
+class SecuredUpgradeFrom07(SecuredUpgradeFrom02):
+    OLD = release.V0_7
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ JVM = tuple("-J" + option for option in clients.SHORT_LIVED_JVM)
 
 
 class Client:
-    OLD = release.V0_6
+    OLD = release.V0_7
 
     def setUp(self):
         """`top` has the release's programs and tests, and this tree's libraries."""
@@ -53,7 +53,8 @@ class Go(Client, unittest.TestCase):
     def declarations(library):
         """Each with the struct, interface or group that it is in. Variables are without their values."""
         block = ""
-        for line in clients.succeed("go", "doc", "-all", ".", cwd=library).splitlines():
+        packages = [folder for folder in (library, library / "coordtest") if folder.exists()]
+        for line in "".join(clients.succeed("go", "doc", "-all", ".", cwd=folder) for folder in packages).splitlines():
             text = " ".join(line.partition("//")[0].split())
             if re.match(r"(func|type|const|var) ", line):
                 block = text if text.endswith(("{", "(")) else ""
@@ -83,7 +84,7 @@ class Java(Client, unittest.TestCase):
     def declarations(classes):
         """A supertype is a declaration of its own, so that there may be more."""
         owner = None
-        for line in clients.succeed("javap", *JVM, "-protected", "-constants", *classes.glob("coord/*.class")).splitlines():
+        for line in clients.succeed("javap", *JVM, "-protected", "-constants", *classes.glob("coord/**/*.class")).splitlines():
             if line.endswith("{"):
                 owner, *supertypes = re.split(r" extends | implements |, ?(?=[a-z]+\.)", line.removesuffix(" {"))
                 owner = owner if owner.startswith("public ") else None
@@ -102,7 +103,7 @@ class JavaScript(Client, unittest.TestCase):
 
     def test_its_types_are_kept(self):
         """The compiler judges: what a program passes is still taken, and what it gets still has all members."""
-        types = (self.old / "index.d.ts").read_text()
+        types = "".join(file.read_text() for file in self.old.glob("index.d.*ts"))
         lines = ['import * as Old from "old";', 'import * as New from "new";', "export const all: typeof Old = New;"]
         names = re.findall(r"(?m)^export (?:interface|class|type) (\w+)(<T>)?", types)
         self.assertGreater(len(names), 10)
@@ -125,6 +126,21 @@ class JavaScript(Client, unittest.TestCase):
             with cell.Running(["node", self.examples / "lead.mjs"], env={**os.environ, "COORD_GATEWAY": address}) as leader:
                 leader.line()
                 self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
+
+
+@cell.full_only  # all that 0.6 declared is also in 0.7
+class GoOf06(Go):
+    OLD = release.V0_6
+
+
+@cell.full_only
+class JavaOf06(Java):
+    OLD = release.V0_6
+
+
+@cell.full_only
+class JavaScriptOf06(JavaScript):
+    OLD = release.V0_6
 
 
 if __name__ == "__main__":

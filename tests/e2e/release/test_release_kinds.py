@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What releases 0.3 to 0.6 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
+"""What releases 0.3 to 0.7 stored of several cells, seats, a ZooKeeper tree, a memory cell and a Byzantine cell opens
 whole, and their relays and Python programs work beside this release."""
 
 import contextlib
@@ -122,8 +122,13 @@ class StoredOf05(StoredOf04):
             self.assert_goes_on(own, before)
 
 
+@cell.full_only  # the long tier has the first and the last release of this format
 class StoredOf06(StoredOf05):
     OLD = release.V0_6
+
+
+class StoredOf07(StoredOf05):
+    OLD = release.V0_7
 
 
 class Programs(unittest.TestCase):
@@ -152,18 +157,23 @@ class Programs(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, done.stderr)
 
 
-@cell.full_only  # the programs of 0.3 and 0.6 are enough for the long tier
+@cell.full_only  # the programs of 0.3 and 0.7 are enough for the long tier
 class ProgramsOf04(Programs):
     OLD = release.V0_4
 
 
-@cell.full_only  # 0.6 has the same feature level, and its tests include these
+@cell.full_only  # 0.7 has the same feature level, and its tests include these
 class ProgramsOf05(Programs):
     OLD = release.V0_5
 
 
+@cell.full_only
 class ProgramsOf06(Programs):
     OLD = release.V0_6
+
+
+class ProgramsOf07(Programs):
+    OLD = release.V0_7
 
 
 if __name__ == "__main__":

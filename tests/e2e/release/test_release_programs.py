@@ -336,6 +336,11 @@ class InterfacesOf06(InterfacesOf03):
     COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
 
 
+class InterfacesOf07(InterfacesOf03):
+    OLD = release.V0_7
+    COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
+
+
 class Programs:
     """Each of these is one of (servers, program): both old; then one or both new."""
 
@@ -440,18 +445,23 @@ class ProgramsOf03(Programs, unittest.TestCase):
     PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
 
 
-@cell.full_only  # the programs of 0.3 and 0.6 are enough for the long tier
+@cell.full_only  # the programs of 0.3 and 0.7 are enough for the long tier
 class ProgramsOf04(ProgramsOf03):
     OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
 
 
-@cell.full_only  # 0.6 has the same feature level, and all these commands
+@cell.full_only  # 0.7 has the same feature level, and all these commands
 class ProgramsOf05(ProgramsOf03):
     OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
 
 
+@cell.full_only
 class ProgramsOf06(ProgramsOf03):
     OLD, COMMANDS = release.V0_6, ProgramsOf05.COMMANDS + COMMANDS_0_6
+
+
+class ProgramsOf07(ProgramsOf03):
+    OLD, COMMANDS = release.V0_7, ProgramsOf06.COMMANDS
 
 
 if __name__ == "__main__":
