@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Clients that reach one follower and nothing else."""
 
+import collections
 import json
 import os
 import pathlib
@@ -21,6 +22,7 @@ from support.metrics import Plain, scrape
 TO_LEADER = ("coord-forward=leader",)
 INVALID_ARGUMENT, FAILED_PRECONDITION, UNAVAILABLE = 3, 9, 14
 REDIRECT = 3
+Crowd = collections.namedtuple("Crowd", "served in_jeopardy elections session_kib unread_events_mib")
 
 
 def resident_mib(server):
@@ -28,9 +30,10 @@ def resident_mib(server):
 
 
 class AnyServer(unittest.TestCase):
+    OPTIONS: tuple[str, ...] = cell.STEADY
+
     def setUp(self):
-        is_steady = "silent" not in self.id() and not cell.FULL
-        self.cell = self.enterContext(Plain(3, options=cell.STEADY if is_steady else ()))
+        self.cell = self.enterContext(Plain(3, options=() if "silent" in self.id() else self.OPTIONS))
         self.cell.wait_agree()
         self.leader, (self.follower, self.other) = self.cell.leader(), self.cell.followers()
         self.reach(self.follower.port)
@@ -182,10 +185,10 @@ class AnyServer(unittest.TestCase):
         stream.wait_messages(2)
         stream.set_reading(False)
 
-    def test_a_crowd_with_a_watcher_that_never_reads_causes_no_election_and_takes_bounded_memory(self):
-        sessions, writes = cell.sized(500, 10000), cell.sized(100, 1000)
+    def forward_a_crowd(self, sessions, writes):
+        """The follower forwards the sessions, and the events of large writes to a watcher that never reads. Returns a Crowd."""
         self.cell.ok("mkdir", "/crowd")
-        changes, before = scrape(self.other)["coord_leader_changes_total"], resident_mib(self.follower)
+        changes = scrape(self.other)["coord_leader_changes_total"]
         self.reach(self.follower.port)
         self.env["COORD_ENDPOINTS"] = f"localhost:{self.follower.port}"  # counts as a balancer
         crowd = self.begin("sessions", "20", str(sessions), "0", "12000", program=os.path.join(cell.HELPERS, "crowd"),
@@ -197,13 +200,17 @@ class AnyServer(unittest.TestCase):
         for _ in range(writes):
             self.cell.ok("put", "/large", "-", input="x" * 250000)
         crowd.process.stdin.write(b"\n")
-        self.assertEqual(crowd.line(1).split(), [str(sessions), "0"])
-        self.assertEqual(scrape(self.other)["coord_leader_changes_total"], changes)
-        cell.check_speed(f"KiB for a forwarded session, beside {before:.0f} MiB", 1024 * opened / sessions, 64)
-        cell.check_speed(f"MiB more than another follower for {writes // 4} MB of unread events",
-                         resident_mib(self.follower) - resident_mib(self.other) - opened, 64)
+        served, in_jeopardy = map(int, crowd.line(1).split())
+        found = Crowd(served, in_jeopardy, int(scrape(self.other)["coord_leader_changes_total"] - changes), 1024 * opened / sessions,
+                      resident_mib(self.follower) - resident_mib(self.other) - opened)
         crowd.signal(signal.SIGKILL)
         cell.until(lambda: self.forwarded() <= 1, 10, "the streams are freed")
+        return found
+
+    def test_a_crowd_with_a_watcher_that_never_reads_causes_no_election_and_takes_bounded_memory(self):
+        found = self.forward_a_crowd(500, cell.sized(100, 1000))
+        self.assertEqual((found.served, found.in_jeopardy, found.elections), (500, 0, 0))
+        self.assertLess(found.unread_events_mib, 64)
 
     def test_at_the_bound_of_unread_bytes_the_oldest_streams_end(self):
         count = 60  # each has about 2 MB in flight

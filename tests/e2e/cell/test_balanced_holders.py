@@ -9,7 +9,6 @@ import resource
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from support import balancers, cell, secure
@@ -20,7 +19,6 @@ from network import Namespaces, NotPermitted
 
 MEMBERS, BALANCERS, CLIENTS, HOSTS = range(1, 6), 6, 7, 8
 PORTS = {"nginx": 7001, "haproxy": 7002}
-HOLDERS, TIMES = cell.sized(20, 200), int(os.environ.get("COORD_TEST_ROUNDS", cell.sized(1, 10)))
 LEASE_S = 12
 
 
@@ -29,6 +27,8 @@ def descriptors(server):
 
 
 class BalancedHolders(unittest.TestCase):
+    HOLDERS = 20  # in each group; tests/bench/crowds has more
+
     def setUp(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         try:
@@ -51,7 +51,7 @@ class BalancedHolders(unittest.TestCase):
         own.ok("mkdir", "/crowd")
         self.groups = {}
         for (name, port), tls in itertools.product(PORTS.items(), (dict[str, str](), {"COORD_TLS": str(certs.user("alice"))})):
-            command = [os.path.join(cell.HELPERS, "crowd"), "holders", *map(str, (HOLDERS, HOLDERS, 1, LEASE_S * 1000))]
+            command = [os.path.join(cell.HELPERS, "crowd"), "holders", *map(str, (self.HOLDERS, self.HOLDERS, 1, LEASE_S * 1000))]
             group = self.groups[name, bool(tls)] = self.enterContext(cell.Running(
                 self.network.inside(CLIENTS, command), stdin=subprocess.PIPE, bufsize=0,
                 env={**os.environ, **tls, "COORD_ENDPOINTS": f"{self.network.address(BALANCERS)}:{port}"}))
@@ -64,21 +64,17 @@ class BalancedHolders(unittest.TestCase):
         self.cell.start()
         self.cell.wait_agree()
 
-    def all_are_served_without_jeopardy(self, when):
+    def ask_all(self):
+        """For each group: how many holders are served now, and how many were in jeopardy since the last call."""
         asked = {name: len(group.lines()) for name, group in self.groups.items()}
         for group in self.groups.values():
             group.process.stdin.write(b"\n")
-        for name, group in self.groups.items():
-            self.assertEqual(group.line(asked[name]).split(), [str(HOLDERS), "0"],
-                             (name, when, f"{len(self.cell.reigns())} leaders so far"))
+        return {name: tuple(map(int, group.line(asked[name]).split())) for name, group in self.groups.items()}
 
-    def test_no_lock_is_lost_when_the_leader_or_a_forwarder_fails(self):
-        held = self.cell.lock("/crowd/lock")["holders"]
-        self.assertEqual(len(held), len(self.groups) * HOLDERS)
-        self.all_are_served_without_jeopardy("at first")
-        for turn, role, fault in itertools.product(range(TIMES), ("leader", "forwarder"), ("killed", "stopped", "cut off")):
+    def faults(self, rounds):
+        """Causes each fault in turn, and yields its name while it lasts."""
+        for turn, role, fault in itertools.product(range(rounds), ("leader", "forwarder"), ("killed", "stopped", "cut off")):
             victim = self.cell.leader() if role == "leader" else max(self.cell.followers(), key=descriptors)
-            began = time.monotonic()
             if fault == "killed":
                 victim.kill()
             elif fault == "stopped":
@@ -87,10 +83,16 @@ class BalancedHolders(unittest.TestCase):
                 self.network.cut_both([victim.host], [*MEMBERS, BALANCERS] if turn % 2 else MEMBERS)
             if fault != "killed":  # until each holder has met the fault with a KeepAlive, which is the latest way
                 cell.stays(lambda: all(g.process.poll() is None for g in self.groups.values()), LEASE_S / 3, "they run")
-            self.all_are_served_without_jeopardy(f"{role} {fault}")
-            print(f"{role} {fault}: all were served after {time.monotonic() - began:.1f} s", flush=True)
+            yield f"{role} {fault}"
             victim.resume()
             self.heal()
+
+    def test_no_lock_is_lost_when_the_leader_or_a_forwarder_fails(self):
+        held = self.cell.lock("/crowd/lock")["holders"]
+        self.assertEqual(len(held), len(self.groups) * self.HOLDERS)
+        for when in itertools.chain(["at first"], self.faults(cell.sized(1, 4))):
+            self.assertEqual(self.ask_all(), dict.fromkeys(self.groups, (self.HOLDERS, 0)),
+                             f"{when}; {len(self.cell.reigns())} leaders so far")
         self.assertEqual([h["session"] for h in self.cell.lock("/crowd/lock")["holders"]], [h["session"] for h in held])
 
 

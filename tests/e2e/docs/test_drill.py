@@ -4,21 +4,16 @@
 Holders with the default lease, short commands and a watcher use a cell with TLS on four routes at once: directly, through
 the manual's nginx and haproxy, and through the gateway."""
 
-import contextlib
 import filecmp
 import json
 import os
-import pathlib
 import resource
-import threading
 import time
 from unittest import mock
 
 from support import balancers, cell, hosts, manual, release, traffic
 
-HOLDERS = cell.sized(10, 100)  # on each route
 WAVE = 10  # of them start at a time, because hundreds of new processes would starve each other
-LOOK_S = 0.5  # for new servers
 CHECKS_S = 7  # haproxy gives a server up after three checks, 2 s apart
 # The file of an old package is not empty.
 INSTALL = """
@@ -30,40 +25,23 @@ for package; do :; done
 
 class Drill(hosts.Hosts):
     PAGE = "operate/routine.md"
+    HOLDERS = 10  # on each route; tests/bench/crowds has more
 
     def setUp(self):
         release.LAST.build()
         release.V0_5.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         super().setUp()
-        if cell.FULL:
-            self.share_the_processors()
         self.set_up_last_release()
         self.balancers = [self.enterContext(traffic.Balanced(name, self.folder, self.environment)) for name in ("nginx", "haproxy")]
         self.use("abcde")
         self.routes = [self.enterContext(traffic.Commands("direct", self.environment)), *self.balancers,
                        self.enterContext(traffic.Gateway(self.environment()))]
 
-    def share_the_processors(self):
-        """A real server gives its handshakes at most half of its cores. Here they get a lower priority, in the clients' Unix session."""
-        self.program("setsid", 'exec "$@"')  # for the servers and the gateway; nice compares only threads of one session
-        over = threading.Event()
-        self.addCleanup(over.set)
-
-        def lower_handshakes():
-            while not over.wait(LOOK_S):
-                for file in self.folder.glob("?/pid"):
-                    with contextlib.suppress(OSError):  # the server has stopped
-                        for thread in pathlib.Path("/proc", file.read_text().strip(), "task").iterdir():
-                            if (thread / "comm").read_text() == "handshake\n":
-                                os.setpriority(os.PRIO_PROCESS, int(thread.name), traffic.HANDSHAKE_NICE)
-        threading.Thread(target=lower_handshakes, daemon=True).start()
-
     def set_up_last_release(self):
         """A machine runs it while it has the file `old`. The operator's old coordctl is that of 0.5.0, which has no `ready`."""
         self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
-        run = " ".join(["exec", *traffic.OPERATOR])
-        self.program("coordctl", f'[ ! -e {self.folder}/old ] || {run} {release.V0_5.coordctl} "$@"\n{run} {cell.COORDCTL} "$@"')
+        self.program("coordctl", f'[ ! -e {self.folder}/old ] || exec {release.V0_5.coordctl} "$@"\nexec {cell.COORDCTL} "$@"')
         self.program("apt-get", INSTALL + hosts.APT_GET)
         (self.folder / "previous").mkdir()
         for package in "coordd", "coordctl":
@@ -202,18 +180,26 @@ class Drill(hosts.Hosts):
         for look, code in looks:
             self.assertEqual(look.wait(), code, (look.process.args, look.said(), look.complained()))
 
-    def test_routine_work_costs_nobody_a_lock(self):
-        for number in range(HOLDERS):
+    def jobs(self):
+        return (self.upgrade, self.go_back, self.upgrade, self.change_a_setting, self.renew, self.replace_a_disk, self.shrink,
+                self.restart_three, self.grow, self.replace_a_machine, self.add_a_neighbour, self.stop_the_neighbour)
+
+    def start_traffic(self):
+        """Returns the holders."""
+        for number in range(self.HOLDERS):
             for route in self.routes:
                 route.hold(number)
-            time.sleep(traffic.LEASE_S / 3 / HOLDERS)  # spreads their KeepAlives evenly
+            time.sleep(traffic.LEASE_S / 3 / self.HOLDERS)  # spreads their KeepAlives evenly
             if (number + 1) % WAVE == 0:
                 cell.until(lambda: self.nobody_has_failed() and len(self.holders()) == len(self.routes) * (number + 1), 20, "all hold")
         held = self.holders()
         for route in self.routes:
             route.begin()
-        for job in (self.upgrade, self.go_back, self.upgrade, self.change_a_setting, self.renew, self.replace_a_disk, self.shrink,
-                    self.restart_three, self.grow, self.replace_a_machine, self.add_a_neighbour, self.stop_the_neighbour):
+        return held
+
+    def test_routine_work_costs_nobody_a_lock(self):
+        held = self.start_traffic()
+        for job in self.jobs():
             began = time.monotonic()
             job()
             print(f"{job.__name__}: {time.monotonic() - began:.1f} s", flush=True)
@@ -227,7 +213,7 @@ class Drill(hosts.Hosts):
             route.over.set()
         for route in self.routes:
             route.stop()
-            print(f"{route.name}: {HOLDERS} holders kept their locks, {route.rounds} rounds of commands succeeded")
+            print(f"{route.name}: {self.HOLDERS} holders kept their locks, {route.rounds} rounds of commands succeeded")
         self.nobody_has_failed()
         self.look_without_a_majority()
 

@@ -15,14 +15,9 @@ from support import balancers, cell, gateways, outside, release
 LEASE_S = 12  # the default
 PAUSE_S = 0.4  # between two commands
 KNOCK_S, TURNED_AWAY_MAX = 0.05, 8
-OLD_HOLDERS_MAX = 5  # on a route. Those of 0.6.0 keep no standby connection, so a crowd of them loses locks if handshakes are slow.
-# After a restart, hundreds of clients want a processor for their TLS handshakes at once. Real ones have machines of their own.
-# Here they must not starve the balancers, the gateway and the test. Linux shares the processors among Unix sessions first.
-CLIENT, OWN_MACHINE = cell.sized([], ["nice", "-n", "19"]), ["setsid"]
-# The servers' handshakes come after their other work, but before the clients. Otherwise each new dial would slow the handshakes that it waits for.
-HANDSHAKE_NICE = 3
-# The operator's coordctl comes last in the clients' session. Otherwise it would stop the next server while clients wait for a processor.
-OPERATOR = cell.sized([], ["chrt", "--idle", "0"])
+OLD_HOLDERS_MAX = 5  # holders of the last release on a route
+# Linux shares the processors among Unix sessions first. In its own session, a balancer or gateway does not wait behind the clients.
+OWN_MACHINE = ["setsid"]
 
 
 class Route(contextlib.ExitStack):
@@ -90,7 +85,7 @@ class Commands(Route):
         self.callback(self.stop)
 
     def start(self, *command: str) -> cell.Running:
-        self.running.append(self.enter_context(cell.Running([*CLIENT, *command], env=self.environment())))
+        self.running.append(self.enter_context(cell.Running(command, env=self.environment())))
         return self.running[-1]
 
     def hold(self, number: int) -> None:
@@ -98,7 +93,7 @@ class Commands(Route):
         self.start(program, "lock", f"/held/{self.name}/{number}", "--", "sleep", "infinity")
 
     def ok(self, *words: str) -> str:
-        done = cell.run([*CLIENT, cell.COORDCTL, *words], env=self.environment())
+        done = cell.run([cell.COORDCTL, *words], env=self.environment())
         assert done.returncode == 0, f"{' '.join(words)} exits with {done.returncode}: {done.stderr}"
         self.over.wait(PAUSE_S)
         return str(done.stdout)
