@@ -224,26 +224,40 @@ class Names(Case):
         text = "".join(pathlib.Path(ROOT, file).read_text() for file in files)
         return {name.removesuffix("_bucket") for name in NAME.findall(text)}
 
-    def test_the_server_the_manual_the_rules_and_the_dashboard_have_the_same_metrics(self):
-        # tests/e2e/byzantine reads these two.
-        served = set(self.types) | {"coord_byzantine_view", "coord_byzantine_peer_lied"}
+    def assert_none(self, names, advice):
+        self.assertFalse(names, f"{', '.join(sorted(map(str, names)))}: {advice}")
+
+    def served(self):
+        return set(self.types) | {"coord_byzantine_view", "coord_byzantine_peer_lied"}  # tests/e2e/byzantine reads these two
+
+    def test_the_server_has_each_metric_of_the_manual(self):
+        self.assert_none(self.named_in("docs/reference/metrics.md") - self.served(),
+                         "docs/reference/metrics.md names it, but the server lacks it. A released metric must stay")
+
+    @cell.not_replayed
+    def test_each_metric_is_in_the_manual_and_the_dashboard(self):
         code = "".join(file.read_text() for file in [*ROOT.glob("coordd/metrics/*.c"), ROOT / "coordd/daemon/usage.c"])
-        self.assertEqual(set(re.findall(f'"({NAME.pattern})"', code)), served)
-        self.assertEqual(self.named_in("docs/reference/metrics.md"), served)
-        self.assertEqual(self.named_in(MONITORING / "dashboard.json"), served)
-        self.assertEqual(self.named_in(MONITORING / "alerts.yml", "docs/operating.md") - served,
-                         {"coord_zookeeper_has_leader"})
+        self.assert_none(set(re.findall(f'"({NAME.pattern})"', code)) ^ self.served(),
+                         "give the cell in Names.setUpClass what makes the server show it, and name it in coordd/metrics/catalog.c")
+        self.assert_none(self.served() - self.named_in("docs/reference/metrics.md"), "add a row to docs/reference/metrics.md")
+        self.assert_none(self.served() - self.named_in(MONITORING / "dashboard.json"), "add a query to tools/monitoring/dashboard.json")
+        self.assert_none(self.named_in(MONITORING / "dashboard.json", MONITORING / "alerts.yml", "docs/operating.md")
+                         - self.served() - {"coord_zookeeper_has_leader"},
+                         "the dashboard, an alert or docs/operating.md names it, but the server lacks it")
         self.assertTrue(json.loads((MONITORING / "dashboard.json").read_text())["panels"])
+
+    @cell.not_replayed
+    def test_the_labels_are_the_known_ones(self):
+        self.assert_none(set(re.findall(r'(\w+)="', self.answer.text)) ^ {"cell", "peer", "kind", "reason", "le", "version"},
+                         "list a new label here, if the number of its values has a bound")
 
     def test_the_page_follows_the_format_and_the_conventions(self):
         self.assertIn("version=0.0.4", self.answer.headers["Content-Type"])
         lines = [line for line in self.answer.text.splitlines() if line[0] != "#"]
         series = [line.rpartition(" ")[0] for line in lines]
         self.assertEqual(len(series), len(set(series)))
-        self.assertEqual(set(re.findall(r'(\w+)="', self.answer.text)),
-                         {"cell", "peer", "kind", "reason", "le", "version"})
         for name, kind in self.types.items():
-            self.assertEqual(name.endswith("_total"), kind == "counter", name)
+            self.assertEqual(name.endswith("_total"), kind == "counter", f"{name}: the names of counters, and no others, end with _total")
             if kind == "histogram":
                 counts = [float(line.split()[-1]) for line in lines if re.match(name + "_(bucket|count)", line)]
                 self.assertEqual((counts, counts[-2]), (sorted(counts), counts[-1]), name)
@@ -262,9 +276,11 @@ class Names(Case):
             anchor = section.partition("\n")[0].lower().replace(" ", "-")
             named += [(alert, anchor) for alert in re.findall(r"`(Coord[A-Z]\w+)`", section)]
         self.assertGreater(len(alerts), 10)
-        self.assertEqual(sorted(alerts), sorted(named))
-        self.assertEqual(set(re.findall(r'alertname="(\w+)"', (MONITORING / "alerts_test.yml").read_text())),
-                         {alert for alert, _ in alerts})
+        self.assert_none(set(named) - set(alerts), "that section of docs/operating.md names it, but no alert has it as its runbook_url")
+        if not cell.IS_REPLAYED:
+            self.assert_none(set(alerts) - set(named), "name the alert in that section of docs/operating.md")
+        self.assert_none(set(re.findall(r'alertname="(\w+)"', (MONITORING / "alerts_test.yml").read_text())) ^ {alert for alert, _ in alerts},
+                         "each alert of tools/monitoring/alerts.yml needs a case in alerts_test.yml")
 
     @unittest.skipUnless(PROMTOOL, "needs promtool: tools/dev/install-deps packages")
     def test_promtool_accepts_the_page_and_the_rules(self):

@@ -73,6 +73,7 @@ def help_of(*command):
 
 
 class Pages(unittest.TestCase):
+    @cell.not_replayed
     def test_every_option_of_serve_is_a_documented_setting(self):
         options = set(re.findall(r"(?m)^ +--([a-z-]+)", help_of("coordd", "serve"))) - {"config"}
         self.assertGreater(len(options), 20)
