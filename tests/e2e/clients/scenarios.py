@@ -528,6 +528,7 @@ class Suite(Rules, Features, Closing, Restarts, Errors):
             file.write_text(sound)
             self.changed = [file]
 
+    @cell.full_only  # like the other mutants
     def test_the_scenarios_find_a_planted_mistake_against_each_rule(self):
         mistakes = [mistake for mistake in MISTAKES if mistake["language"] == self.language.name]
         self.assertEqual({mistake["scenario"].split("_")[1] for mistake in mistakes}, set("1234567"))
