@@ -249,6 +249,8 @@ static void test_adopt__a_node_made_again_is_told_apart(void)
  * at once all the same. */
 static void expect_forced_is_gone(bool late)
 {
+    enum { DEFAULT_TTL_MS = 12000 };
+    int64_t start_ms = now_ms();
     struct left left;
     leave(&left, "/adopt/forced", NULL);
     coord_client *client = open_client(&cell);
@@ -259,12 +261,11 @@ static void expect_forced_is_gone(bool late)
     coord_session *s = NULL;
     CU_ASSERT_EQUAL_FATAL(coord_session_attach(client, &options, left.id, left.secret, &s),
                           COORD_OK);
-    int64_t start_ms = now_ms();
     coord_node *node = open_node(s, "/adopt/forced"), *theirs = open_node(other, "/adopt/forced");
     coord_lock *lock = NULL, *passed = NULL;
     CU_ASSERT_EQUAL(coord_lock_adopt(node, 0, DEADLINE_MS, &lock), COORD_ERR_NOT_HELD);
     CU_ASSERT_EQUAL(coord_lock_acquire(theirs, DEADLINE_MS, &passed), COORD_OK);
-    ASSERT_IN_TIME(now_ms() - start_ms < 5000); /* no lease had to run out */
+    CU_ASSERT(now_ms() - start_ms < DEFAULT_TTL_MS); /* L21: the lease has not run out */
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
     coord_node_close(node);
     coord_node_close(theirs);

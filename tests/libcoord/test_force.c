@@ -189,15 +189,15 @@ static void test_force__a_killed_session_expires_and_its_locks_pass_on(void)
     coord_client *client = open_client(&cell);
     coord_session *killer = open_session(client), *victim = NULL;
     coord_session_options o = COORD_SESSION_OPTIONS_INIT;
-    o.ttl_ms = 6000; /* a KeepAlive each 2 s */
+    o.ttl_ms = 15000; /* a KeepAlive each 5 s */
+    int64_t start_ms = now_ms();
     CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &victim), COORD_OK);
     coord_node *held = open_node(victim, "/kill"), *wanted = open_node(killer, "/kill");
     coord_lock *lock = NULL, *passed = NULL;
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(held, DEADLINE_MS, &lock), COORD_OK);
-    int64_t start_ms = now_ms();
     CU_ASSERT_EQUAL(coord_session_kill(killer, coord_session_id(victim), DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(wanted, 3 * DEADLINE_MS, &passed), COORD_OK);
-    ASSERT_IN_TIME(now_ms() - start_ms < 5000); /* no lease had to run out */
+    CU_ASSERT(now_ms() - start_ms < o.ttl_ms); /* L21: the lease has not run out */
     CU_ASSERT(eventually(is_expired, victim, DEADLINE_MS));
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_ERR_EXPIRED);

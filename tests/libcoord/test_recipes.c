@@ -447,7 +447,7 @@ static void test_recipes__a_try_waits_for_a_silent_cell_as_long_as_its_options_s
     CU_ASSERT_EQUAL(coord_lock_acquire_all(session, &path, 1, &o, 0, &lock), COORD_ERR_TIMEOUT);
     CU_ASSERT_EQUAL(coord_semaphore_acquire(session, path, 2, &o, 0, &lock), COORD_ERR_TIMEOUT);
     CU_ASSERT_EQUAL(coord_campaign_with(session, path, "", 0, &o, 0, &election), COORD_ERR_TIMEOUT);
-    ASSERT_IN_TIME(now_ms() - begun_ms < DEFAULT_MS);
+    CU_ASSERT(now_ms() - begun_ms < DEFAULT_MS); /* none of them has used the default */
     cell_signal_all(&cell, SIGCONT);
     await_claims("/silent", 0);
     coord_node_close(node);

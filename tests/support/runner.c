@@ -17,12 +17,6 @@ const char *__tsan_default_suppressions(void)
 }
 #endif
 
-bool runner_is_timed(void)
-{
-    const char *tier = getenv("COORD_TEST_TIER");
-    return tier == NULL || strcmp(tier, "first") != 0;
-}
-
 void runner_skip(const char *reason)
 {
     printf("\nskipped: %s: %s\n", CU_get_current_test()->pName, reason);

@@ -35,11 +35,6 @@ enum { RUNNER_FEWER = 4, RUNNER_ONE_IN = 9 };
 enum { RUNNER_FEWER = 1, RUNNER_ONE_IN = 1 };
 #endif
 
-/* An upper bound on elapsed time, which a busy machine can exceed. The first tier of tests/run does
- * not check it; the long tier runs each program that has one again. */
-#define ASSERT_IN_TIME(condition) CU_ASSERT(!runner_is_timed() || (condition))
-bool runner_is_timed(void);
-
 /* Reports that the current test cannot run here. The test returns afterwards. */
 void runner_skip(const char *reason);
 

@@ -25,7 +25,7 @@ class Distance(unittest.TestCase):
         while (began := time.monotonic()) < end:
             own.ok("--deadline", "60s", "put", "/far", str(count := count + 1))
             self.assertGreater(time.monotonic() - began, 4 * ONE_WAY_MS / 1000)
-        cell.check_speed(f"changes of leader in {count} writes", own.view() - view, 0)
+        self.assertEqual(own.view(), view, f"the leader has changed within {count} writes")  # BZ17
 
 
 if __name__ == "__main__":

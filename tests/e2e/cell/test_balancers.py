@@ -25,8 +25,8 @@ class Balancers(cell.unittest.TestCase):
         for balancer in self.all:
             balancer.begin_round()
         for balancer in self.all:
-            cell.check_speed(f"jeopardies behind {balancer.name} after {event}",
-                             balancer.jeopardies(), 0)
+            print(f"behind {balancer.name}, after {event}:")
+            cell.measured("sessions in jeopardy behind a balancer", balancer.jeopardies())
 
     def live_through_events(self):
         self.cell.ok("step-down")

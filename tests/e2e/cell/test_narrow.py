@@ -76,7 +76,7 @@ class Narrow(unittest.TestCase):
         began = time.monotonic()
         cell.until(lambda: own.ctl("--deadline", "9s", "put", "/after", "1").returncode == 0, 40,
                    "somebody leads, and serves")
-        cell.check_speed("seconds until a write succeeds", round(time.monotonic() - began), 39)
+        cell.measured("an election on links of 1 MB/s ends, s", time.monotonic() - began)
 
 
 if __name__ == "__main__":

@@ -98,7 +98,7 @@ class RollingRestart(unittest.TestCase):
         self.assertEqual({words[0] for words in answers}, {"ack"})
         pauses_ms = sorted(int(words[2]) for words in answers)
         print(f"{len(answers)} writes; the longest pauses in ms: {pauses_ms[-3:]}", file=sys.stderr)
-        cell.check_speed("the longest pause in ms", pauses_ms[-1], 1000)
+        cell.measured("the slowest write during a rolling restart with a large state, ms", pauses_ms[-1])
 
 
 class Byzantine(unittest.TestCase):

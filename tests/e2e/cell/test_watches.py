@@ -12,9 +12,6 @@ WATCHING = os.path.join(cell.HELPERS, "watching")
 FOLDERS = 1000
 NODES = 100  # in each of them
 RSS_GROWTH_KIB_MAX = 64 * 1024
-OTHER_P99_US_MAX = 250_000
-OTHER_MAX_US_MAX = 2_000_000
-FAILOVER_US_MAX = 5_000_000
 
 EVENT, RESYNC = 2, 9
 
@@ -29,8 +26,7 @@ def rss_kib(pid):
 
 class Watches(unittest.TestCase):
     def setUp(self):
-        self.cell = self.enterContext(cell.Cell(members=cell.sized(3, 5),
-                                                options=cell.sized(cell.STEADY, ())))
+        self.cell = self.enterContext(cell.Cell(members=cell.sized(3, 5), options=cell.STEADY))
 
     def begin(self, folders, nodes, rounds):
         running = self.enterContext(
@@ -65,10 +61,10 @@ class Watches(unittest.TestCase):
         self.assertEqual(counted["wrong"], "0")
         return {name: int(value) for name, value in counted.items()}, most
 
-    def check_others(self, counted, max_us):
-        self.assertGreater(counted["other_writes"], cell.sized(0, 20))
-        cell.check_speed("p99 of a bystander in us", counted["other_p99_us"], OTHER_P99_US_MAX)
-        cell.check_speed("maximum of a bystander in us", counted["other_max_us"], max_us)
+    def check_others(self, counted):
+        self.assertGreater(counted["other_writes"], 0)
+        cell.measured("a bystander's write beside many watches, p99, ms", counted["other_p99_us"] / 1000)
+        cell.measured("a bystander's slowest write beside many watches, ms", counted["other_max_us"] / 1000)
 
     def test_a_hundred_thousand_nodes_change_and_all_is_told(self):
         nodes = cell.sized(10, NODES)
@@ -76,7 +72,7 @@ class Watches(unittest.TestCase):
         before = max(self.rss_all())
         counted, most = self.end(running)
         self.assertEqual(counted["written"], FOLDERS * nodes)
-        self.check_others(counted, OTHER_MAX_US_MAX)
+        self.check_others(counted)
         self.assertLess(most - before, RSS_GROWTH_KIB_MAX)
         # All but what had to be read anew, which a reader that keeps up has not.
         for watcher in ("tree", "folders"):
@@ -91,7 +87,7 @@ class Watches(unittest.TestCase):
         leader.kill()
         counted, _ = self.end(running)
         self.assertEqual(counted["written"], FOLDERS * nodes * rounds)
-        self.check_others(counted, FAILOVER_US_MAX)
+        self.check_others(counted)
         # Not more than is looked at for who comes back: nothing is lost, and nothing of the
         # thousand read anew. What the one of the tree missed may be more than its application
         # takes at once.
@@ -111,7 +107,7 @@ class Watches(unittest.TestCase):
         running = self.begin(FOLDERS, NODES, 1)
         before = max(self.rss_all())
         counted, most = self.end(running)
-        self.check_others(counted, OTHER_MAX_US_MAX)
+        self.check_others(counted)
         self.assertLess(most - before, RSS_GROWTH_KIB_MAX)
         return 2 * counted["written"]  # each node is created, then changed
 

@@ -92,7 +92,7 @@ class Page(unittest.TestCase):
         self.page.press(ENTER)
         self.page.shows("value 99990", "pre")
         self.assertLess(self.page.value("document.querySelectorAll('*').length"), 2000)
-        cell.check_speed("seconds to open a folder and find a node", round(time.monotonic() - began, 1), 10)
+        cell.measured("the console opens a folder of 100,000 nodes and finds one, s", time.monotonic() - began)
 
 
 if __name__ == "__main__":

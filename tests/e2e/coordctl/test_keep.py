@@ -124,8 +124,7 @@ class Cells(WithCell):
         least = time.monotonic() - answered
         passed = 7200 - self.holder("/long")["lease_left_ms"] / 1000
         self.assertLess(passed, time.monotonic() - asked + 0.01)
-        # Slow messages make the estimate cautious, so this is a matter of speed.
-        cell.check_speed("seconds by which it is prolonged", least - passed, 1)
+        self.assertLess(least - passed, cell.sized(2.5, 1), "the outage of 3 s has prolonged the lock")  # K4
         self.cell.ok("lock", "/short", "--", "true")
         self.cell.wait_agree()
 

@@ -72,7 +72,7 @@ class Render(unittest.TestCase):
         chance = random.Random(cell.SEED)
         began = kill_at = time.monotonic()
         changer = self.change(count, 5800, "/busy")
-        latest, kills = {"out": 0, "killed": 0}, 0
+        latest = {"out": 0, "killed": 0}
         while changer.process.poll() is None:
             for name in latest:
                 text = (self.top / name).read_text()
@@ -82,15 +82,14 @@ class Render(unittest.TestCase):
             if time.monotonic() > kill_at:
                 victim.__exit__()
                 victim = self.begin("/busy", target="killed", settle="0")
-                kills += 1
                 kill_at = time.monotonic() + chance.uniform(0, 0.2)
             time.sleep(0.001)
         ended = time.monotonic()
         self.assertEqual(changer.wait(), 0, changer.complained())
         self.becomes(version(count))
         self.becomes(version(count), "killed")
-        cell.check_speed("seconds until the last state", round(time.monotonic() - ended, 2), 1)
-        cell.check_speed(f"seconds for {count} changes, {kills} kills", round(ended - began), 60)
+        cell.measured("a rendered file shows the last of many changes, s", time.monotonic() - ended)
+        cell.measured("10,000 changes of a rendered node, s", (ended - began) * 10000 / count)
         self.assertEqual(sorted(os.listdir(self.top)), ["killed", "out"])
 
     def test_a_template_shows_one_revision_during_endless_changes(self):

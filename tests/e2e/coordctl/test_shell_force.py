@@ -15,6 +15,8 @@ from guarded import Command, WithCell, now_ns
 LONG_S = 10
 LATE = os.path.join(cell.HELPERS, "coordctl-late")
 LONG = ("--ttl", f"{LONG_S}s")
+# No lease ends sooner than this after its session has opened (S1). A lock that passes on before that was released (L21).
+UNEXPIRED_S = 20
 
 
 class Taking(WithCell):
@@ -34,9 +36,9 @@ class Taking(WithCell):
         cell.until(look, 15, "the delay runs")
 
     def test_the_command_is_dead_before_the_lock_passes_on(self):
-        c = Command(self, "/force/plain", "one", "two", "three-deaf", options=LONG)
-        waiting = self.next_in_line(c.path)
         began = now_ns()
+        c = Command(self, "/force/plain", "one", "two", "three-deaf", options=("--ttl", f"{UNEXPIRED_S}s"))
+        waiting = self.next_in_line(c.path)
         said = self.cell.ok("unlock", "--force", c.path)
         done = now_ns()
         grant = int(waiting.line())
@@ -45,7 +47,7 @@ class Taking(WithCell):
         for name, last in c.last_ns().items():
             self.assertLess(last, grant, name)
             self.assertLess(last, done, name)
-        self.assertLess((done - began) / 1e9, LONG_S / 2)  # what was left of it is more
+        self.at_most_after(done, began, UNEXPIRED_S)
         host = os.uname().nodename
         self.assertRegex(said, rf"(?m)^{c.path}  was held by  session \d+ \({host}, pid {c.pid}\), "
                                r"exclusive, generation \d+$")
@@ -146,9 +148,9 @@ class Taking(WithCell):
         return mine[0] if mine else None
 
     def test_a_killed_session_ends_after_its_command(self):
-        c = Command(self, "/force/killed", "one", "two-deaf", options=LONG)
-        waiting = self.next_in_line(c.path)
         began = now_ns()
+        c = Command(self, "/force/killed", "one", "two-deaf", options=("--ttl", f"{UNEXPIRED_S}s"))
+        waiting = self.next_in_line(c.path)
         said = self.cell.ok("session", "kill", str(self.session_of(c.pid)))
         self.assertIn("has ended", said)
         grant = int(waiting.line())
@@ -156,8 +158,7 @@ class Taking(WithCell):
         self.assertIn("lost: our session was killed", c.running.complained())
         for name, last in c.last_ns().items():
             self.assertLess(last, grant, name)
-        # It did not take what was left of the lease.
-        self.assertLess((grant - began) / 1e9, LONG_S / 2)
+        self.at_most_after(grant, began, UNEXPIRED_S)
 
     def test_a_killed_session_takes_its_nodes_along(self):
         with self.cell.begin("create", "-e", "--ttl", "3s", "/force-ephemeral") as running:

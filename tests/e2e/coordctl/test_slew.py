@@ -76,7 +76,7 @@ class Slew(unittest.TestCase):
             began = time.monotonic()
             while not holder.complained() and time.monotonic() < began + cell.deadline(ttl_s):
                 time.sleep(0.005)
-            cell.check_speed("seconds until the lock is lost", time.monotonic() - began, ttl_s + 0.1)
+            cell.measured("a holder with a slow clock reports its loss after the end of its lease, s", time.monotonic() - began - ttl_s)
             self.assertIn("did not renew", holder.complained())
 
 

@@ -224,7 +224,7 @@ class Bounds(unittest.TestCase):
     def refuses(self, status, *request, **headers):
         refused = self.g.ask(*request, **headers).expect(status)
         self.g.renew(self.held).expect(200)
-        cell.check_speed("seconds for a refusal and a renewal", time.monotonic() - refused.sent, 1)
+        cell.measured("a full gateway refuses a request and renews a claim, s", time.monotonic() - refused.sent)
 
     def overfill(self, bound, *request, **headers):
         """Sends one request too many, and returns those that wait."""
@@ -307,7 +307,7 @@ class Bounds(unittest.TestCase):
     def test_connections(self):
         links = [self.enterContext(socket.create_connection(("127.0.0.1", self.g.port), 25)) for _ in range(4400)]
         renewed = self.g.renew(self.held).expect(200)
-        cell.check_speed("seconds for a renewal", time.monotonic() - renewed.sent, 1)
+        cell.measured("a gateway with too many connections renews a claim, s", time.monotonic() - renewed.sent)
         self.assertEqual({link.recv(1) for link in links[:4400 - 4096]}, {b""})
 
 

@@ -171,7 +171,7 @@ class Rule(Scene):
             tries = [pool.submit(lock.acquire, False)
                      for lock in (c.lock(self.path), c.elect(self.path), c.semaphore(self.path, 2))]
             self.assertEqual({type(each.exception()) for each in tries}, {coord.Timeout})
-            cell.check_speed("seconds of a try", time.monotonic() - began, 3)
+            cell.measured("a try with a timeout of 1 s gives up a silent cell, s", time.monotonic() - began)
         self.await_no_claim(self.path)
 
 

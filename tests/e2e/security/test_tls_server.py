@@ -90,7 +90,7 @@ class Three(unittest.TestCase):
             sequencer, ballot = holder.line(), self.ballot()
             cell.until(self.burst_gets_in, 60, "all connections get in")
             self.own.ok("check", sequencer)
-            cell.check_speed("elections", int(self.ballot() != ballot), 0)
+            self.assertEqual(self.ballot(), ballot)  # S3
 
     def test_tls_1_2_is_refused_and_audited(self) -> None:
         context, server = context_of(self.own.tls), self.own.servers[0]

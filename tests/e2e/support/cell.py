@@ -21,6 +21,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from collections.abc import Callable
 
 from support import processes, runner
 
@@ -75,6 +76,12 @@ WRITER_S = 300  # it is ended long before
 SEED = int(os.environ.get("COORD_TEST_SEED", "1"))  # of every test that draws
 FULL = os.environ.get("COORD_TEST_FULL") == "1"  # set by `tests/run all`
 full_only = unittest.skipUnless(FULL, "runs in `tests/run all`, or with COORD_TEST_FULL=1")
+IS_REPLAYED = False  # tests/compat/prepare sets it in its copy, which tests a later release against this one's manual
+
+
+def not_replayed(test: Callable[..., None]) -> Callable[..., None]:
+    """Marks a test that fails as soon as the product has more than its manual names."""
+    return unittest.skipIf(IS_REPLAYED, "an old manual lacks what is new")(test)
 
 
 def sized(small, full):
@@ -82,12 +89,9 @@ def sized(small, full):
     return full if FULL else small
 
 
-def check_speed(what, measured, bound):
-    """A bound that holds only on an idle machine. The figure is always logged. It is enforced
-    in `tests/run all`, which runs one test at a time. Never use this for a safety bound."""
-    print(f"{what}: {measured} (bound {bound})")
-    if FULL and measured > bound:
-        raise AssertionError(f"{what}: {measured} is more than {bound}")
+def measured(what: str, figure: float) -> None:
+    """Logs a figure that depends on the machine's speed. No test judges it; tests/bench/delays has its target."""
+    print(f"measured: {what}: {figure:g}")
 
 
 def _is_free(port):

@@ -59,7 +59,7 @@ class Failover(unittest.TestCase):
         began = time.monotonic()
         self.assertEqual(self.client.rest(), [])
         self.check_session()
-        cell.check_speed("seconds to leave a silent leader", time.monotonic() - began, 2)
+        cell.measured("a relay leaves a silent leader, s", time.monotonic() - began)
         leader.resume()
 
         self.relay.kill()
@@ -88,7 +88,7 @@ class BehindBalancers(unittest.TestCase):
         for relay, client in zip(behind, clients):
             self.assertEqual(client.rest(), [])
             self.assertEqual(self.enterContext(Client(relay.port, resumes=client)).session, client.session)
-        cell.check_speed("seconds to leave a silent leader behind a balancer", time.monotonic() - began, 4.5)
+        cell.measured("a relay behind a balancer leaves a silent leader, s", time.monotonic() - began)
 
 
 class InMemory(unittest.TestCase):
