@@ -32,6 +32,7 @@ enum {
     TIE_MS_MIN = 10,        /* between searches for new process groups; grows by a quarter */
     TIE_MS_MAX = 500,
     SEARCH_MS_MIN = 10, /* a search may take this long even if a deadline is due */
+    CODE_TIMED_OUT = 124, /* timeout(1) has sent its command a signal, by default TERM */
     LEAVE_MS = 250, /* after the command's end: a daemon calls setsid, a filter writes its rest */
 };
 
@@ -289,6 +290,8 @@ static void judge_end(struct guardian *g, int status)
     /* If the command has given the foreground to another group, only its code tells of Ctrl-C. */
     bool is_interrupted = g->has_terminal && g->code == CODE_SIGNAL + SIGINT;
     g->end_signal = is_interrupted ? SIGINT : signal_of_status(status);
+    if (g->code == CODE_TIMED_OUT)
+        g->end_signal = SIGTERM;
     if (g->code == 0)
         pid_set_release(&g->job.hung_up);
     g->job.has_exited = g->end_signal == 0 && !g->was_ended;

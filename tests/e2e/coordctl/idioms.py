@@ -37,6 +37,7 @@ class Idiom(NamedTuple):
 
 
 POPEN = """python3 -c 'import subprocess as s; p = s.Popen("server", start_new_session=True); %s'"""
+TIMEOUT = "timeout 60 sh -c '%s & up; kill -ALRM $PPID; wait'"  # ALRM tells timeout that the time is over
 
 TABLE = [
     # The launcher has ended.
@@ -110,6 +111,14 @@ TABLE = [
     Idiom(ENDS, "crash TERM; exit $?", 143, before_6_15=STAYS),
     Idiom(ENDS, "master & up; kill $!; wait", before_6_15=STAYS),
     Idiom(STAYS, "ctl start; exit 137", 137, before_6_15=ENDS),
+
+    # A time limit has ended the work, and timeout reports that with 124.
+    Idiom(ENDS, "exec " + TIMEOUT % "master", 124),
+    Idiom(ENDS, TIMEOUT % "master" + "; exit $?", 124),
+    Idiom(ENDS, "exec " + TIMEOUT % 'su -c "server; echo sent"', 124, needs_root=True),
+    Idiom(ENDS, "exec " + TIMEOUT % 'runuser -c "server; echo sent"', 124, needs_root=True),
+    Idiom(ENDS, "cd . && setsid server & up; exit 124", 124),
+    Idiom(STAYS, "ctl start; exit 124", 124, before_6_15=ENDS),
 
     # coordctl gets a signal.
     Idiom(STAYS, "ctl start; hold", 143, told=signal.SIGTERM),
