@@ -212,6 +212,7 @@ static void on_released(void *context, const coord_result *r)
         close_session(c, r);
         return;
     }
+    claim_save(c);
     answer(c);
     c->is_spare = true;
     remove_claim(c);
@@ -470,9 +471,9 @@ void claim_delete(struct exchange *x)
     }
     c->was_brief =
         !c->is_lost && c->resumed_sequencer == NULL && x->arrival_ms < c->created_ms + BRIEF_MS;
-    c->promised_ms = c->release_ms = 0;
+    /* The record keeps its promise, so that the next gateway would obey a repeated DELETE. */
     claim_lose(c, LOSS_RELEASED, 0);
-    claim_save(c);
+    c->promised_ms = c->release_ms = 0;
     answer(c);
     c->x = x;
     c->answer_ms = x->arrival_ms + DELETE_WAIT_MS;

@@ -36,7 +36,6 @@ struct http_claim {
     bool was_brief;
     bool is_try;      /* it never waits in the queue */
     bool is_waiting;  /* it was reported as waiting, and is not granted */
-    bool is_leftover; /* the last gateway made it, and promised nothing */
     bool is_resuming; /* its lock is being adopted */
     bool is_spare;    /* the claim has ended, and only its session is left */
 };

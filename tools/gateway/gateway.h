@@ -131,6 +131,14 @@ void losses_remember(const char *id, struct loss *loss);
 /* Never NULL. Valid until the next losses_remember. */
 const struct loss *losses_find(const char *id);
 
+/* ---- leftovers.c: the last gateway's sessions that were saved without a promise ---- */
+
+struct saved_claim;
+/* Closes the session unless it holds a lock, and then erases the slot. */
+void leftovers_add(const struct saved_claim *saved, uint32_t slot);
+/* Whether one of them may still wait in a queue. */
+bool leftovers_are_pending(void);
+
 /* ---- the handlers: claim.c, resume.c, holders.c, kept.c, reads.c, writes.c ---- */
 
 void claim_create(struct exchange *x);
@@ -138,8 +146,6 @@ void claim_renew(struct exchange *x);
 void claim_delete(struct exchange *x);
 /* Takes over the claims in the state file. */
 void claims_resume(void);
-/* Whether a claim of the last gateway that nobody relies on may still hold a lock. */
-bool claims_have_leftovers(void);
 /* Makes every claim lost, except those that are handed over. */
 void claims_stop(void);
 /* Whether only claims with a promise remain, and none has a request. */

@@ -25,7 +25,7 @@ enum {
     /* A hand-over uses up its holders' safe time, so its steps are brief. */
     LAST_REQUESTS_MS = 100, /* for the connections that busy clients still have */
     HAND_OVER_MS_MAX = 500, /* then requests that wait for the cell lose their answers */
-    LEFTOVERS_MS_MAX = 500, /* then a try may find its lock held by a claim that is ending */
+    LEFTOVERS_MS_MAX = 500, /* then a new claim may queue behind one that is ending */
 };
 
 struct gateway gateway;
@@ -88,6 +88,7 @@ static void turn_without_requests(void)
 {
     loop_iterate(STOPPING_TURN_MS);
     coord_client_dispatch(gateway.client);
+    calls_run();
 }
 
 static bool is_finished(void)
@@ -146,7 +147,7 @@ static void resume(void)
 {
     claims_resume();
     int64_t end_ms = loop_now_ms() + LEFTOVERS_MS_MAX;
-    while (claims_have_leftovers() && loop_now_ms() < end_ms)
+    while (leftovers_are_pending() && loop_now_ms() < end_ms)
         turn_without_requests();
 }
 

@@ -15,8 +15,6 @@
 
 enum { ADOPTION_STEP_MS = 45000 }; /* as a session's grace period; the claim is then lost */
 
-static size_t leftovers_count; /* of sessions that are being attached and closed */
-
 /* ---- saving ---- */
 
 void claim_save(struct http_claim *c)
@@ -40,7 +38,6 @@ void claim_save(struct http_claim *c)
 void claim_forget(struct http_claim *c)
 {
     state_file_erase(c->slot);
-    leftovers_count -= c->is_leftover;
     coord_node_close(c->node);
     free(c->resumed_sequencer);
 }
@@ -63,11 +60,6 @@ void claim_close_unattached(struct http_claim *c)
     if (coord_session_attach_async(gateway.client, &options, c->session_id, c->secret,
                                    on_attached_to_close, c) != COORD_OK)
         claim_close(c);
-}
-
-bool claims_have_leftovers(void)
-{
-    return leftovers_count > 0;
 }
 
 /* ---- adopting ---- */
@@ -129,9 +121,12 @@ static void attach(struct http_claim *c)
 
 static void take(const struct saved_claim *saved, uint32_t slot)
 {
+    if (!saved->is_promised) {
+        leftovers_add(saved, slot);
+        return;
+    }
     coord_sequencer parsed = {.size = sizeof(parsed)};
-    bool is_held = saved->is_promised && !saved->is_lost &&
-                   coord_sequencer_parse(saved->sequencer, &parsed) == COORD_OK;
+    bool is_held = !saved->is_lost && coord_sequencer_parse(saved->sequencer, &parsed) == COORD_OK;
     int64_t end_ms = loop_now_ms() + saved->ttl_ms;
     struct http_claim *c = check_malloc(sizeof(*c));
     *c = (struct http_claim){.ttl_ms = saved->ttl_ms,
@@ -139,11 +134,10 @@ static void take(const struct saved_claim *saved, uint32_t slot)
                              .slot = slot,
                              .session_id = saved->session,
                              .expiry_ms = end_ms,
-                             .promised_ms = saved->is_promised ? end_ms : 0,
-                             .release_ms = saved->is_promised ? end_ms + saved->delay_ms : 0,
-                             .loss.reason = saved->is_promised ? saved->reason : LOSS_UNKNOWN,
-                             .is_lost = !is_held,
-                             .is_leftover = !saved->is_promised};
+                             .promised_ms = end_ms,
+                             .release_ms = end_ms + saved->delay_ms,
+                             .loss.reason = saved->reason,
+                             .is_lost = !is_held};
     memcpy(c->id, saved->id, sizeof(c->id));
     memcpy(c->secret, saved->secret, sizeof(c->secret));
     if (!claim_add(c)) {
@@ -152,7 +146,6 @@ static void take(const struct saved_claim *saved, uint32_t slot)
     }
     c->path = is_held ? check_strdup(parsed.path) : NULL;
     c->resumed_sequencer = check_strdup(saved->sequencer);
-    leftovers_count += c->is_leftover;
     if (is_held)
         attach(c);
     wakeup_set(&c->wakeup, 0);
@@ -161,6 +154,6 @@ static void take(const struct saved_claim *saved, uint32_t slot)
 void claims_resume(void)
 {
     state_file_read(take);
-    if (gateway.claims_count > leftovers_count)
-        text_message("gateway: resuming %zu claims", gateway.claims_count - leftovers_count);
+    if (gateway.claims_count > 0)
+        text_message("gateway: resuming %zu claims", gateway.claims_count);
 }

@@ -13,8 +13,6 @@
 #include <unistd.h>
 
 #include "libcoord/base/hash.h"
-#include "libcoord/base/units.h"
-#include "libcoord/clock/lease_clock.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -27,12 +25,11 @@ enum {
     LOCK_PAUSE_MS = 5,
     BOOT_ID_BYTES = 36,
     HEADER_BYTES = 128,
-    WRITE_MS_MAX = 20, /* from a record's time to the file's; a later change is somebody else's */
 };
 
 struct record {
     uint64_t checksum; /* of the rest */
-    int64_t written_unix_ms;
+    int64_t unused;    /* 0.7.0 has a time here, and drops records without a promise if it is 0 */
     struct saved_claim claim;
 };
 
@@ -115,7 +112,7 @@ bool state_file_is_kept(void)
 
 /* ---- writing ---- */
 
-/* An outdated record could make the next gateway release a lock that is promised. */
+/* An outdated record could make the next gateway resume a claim that was reported as lost. */
 static void give_up(void)
 {
     text_message("gateway: cannot write %s, so the next restart ends all claims: %s", path,
@@ -124,13 +121,12 @@ static void give_up(void)
     is_kept = false;
 }
 
-static void put(uint32_t slot, const struct saved_claim *saved, int64_t unix_ms)
+static void put(uint32_t slot, const struct saved_claim *saved)
 {
     struct record r;
     memset(&r, 0, sizeof(r));
     if (saved != NULL)
         memcpy(&r.claim, saved, sizeof(*saved));
-    r.written_unix_ms = unix_ms;
     r.checksum = checksum_of(&r);
     errno = ENOSPC; /* of a short write */
     if (is_kept && pwrite(fd, &r, sizeof(r), offset_of(slot)) != (ssize_t)sizeof(r))
@@ -150,14 +146,14 @@ void state_file_write(uint32_t *slot, const struct saved_claim *saved)
     } else if (*slot == 0) {
         *slot = slots_count++;
     }
-    put(*slot, saved, kernel_unix_ms());
+    put(*slot, saved);
 }
 
 void state_file_erase(uint32_t slot)
 {
     if (slot == 0)
         return;
-    put(slot, NULL, kernel_unix_ms());
+    put(slot, NULL);
     free_slot(slot);
 }
 
@@ -171,37 +167,17 @@ static bool get(uint32_t slot, struct record *r)
     if (r->checksum != checksum_of(r)) {
         text_message("gateway: record %" PRIu32 " of %s is damaged; its claim expires", slot, path);
         memset(r, 0, sizeof(*r));
-        put(slot, NULL, 0);
+        put(slot, NULL);
     }
     return true;
 }
 
-/* True if somebody may have put older content back since the gateway's last write. */
-static bool was_changed(void)
-{
-    struct stat status;
-    struct record r;
-    int64_t written_ms = 0;
-    CHECK(fstat(fd, &status) == 0);
-    for (uint32_t slot = 1; get(slot, &r); slot++)
-        written_ms = ms_max(written_ms, r.written_unix_ms);
-    int64_t changed_ms = (status.st_ctim.tv_sec * NS_PER_S + status.st_ctim.tv_nsec) / NS_PER_MS;
-    return changed_ms > written_ms + WRITE_MS_MAX;
-}
-
-/* An outdated record with a promise is harmless, because the cell says whether its lock is held.
- * One without a promise may have got one since. Its erasure has no time, so that a gateway which
- * dies here leaves the change visible. */
 void state_file_read(void (*take)(const struct saved_claim *saved, uint32_t slot))
 {
-    bool may_be_outdated = is_kept && was_changed();
     for (struct record r; get(slots_count, &r); slots_count++) {
-        if (r.claim.session != 0 && (r.claim.is_promised || !may_be_outdated)) {
-            take(&r.claim, slots_count);
-            continue;
-        }
         if (r.claim.session != 0)
-            put(slots_count, NULL, 0);
-        free_slot(slots_count);
+            take(&r.claim, slots_count);
+        else
+            free_slot(slots_count);
     }
 }

@@ -31,7 +31,7 @@ enum {
     REST_POLL_MS_MAX = 320, /* for what does not die of SIGKILL */
     TIE_MS_MIN = 10,        /* between searches for new process groups; grows by a quarter */
     TIE_MS_MAX = 500,
-    SEARCH_MS_MIN = 10, /* a search may take this long even if a deadline is due */
+    SEARCH_MS_MIN = 10,   /* a search may take this long even if a deadline is due */
     CODE_TIMED_OUT = 124, /* timeout(1) has sent its command a signal, by default TERM */
     LEAVE_MS = 250, /* after the command's end: a daemon calls setsid, a filter writes its rest */
 };

@@ -79,15 +79,37 @@ class Resumption(Scene):
         self.restart()
         self.assertGreater(self.passes_on(), self.held.until + 1)
 
-    def test_the_waiters_of_the_last_gateway_block_nobody(self):
+    def test_the_waiters_of_the_last_gateway_leave_the_queue(self):
         for how in BOTH:
             held = self.g.hold(self.path)
             waiter = self.own.claim(self.path).expect(202)
-            self.own.stop(how)
-            self.g.release(held)  # after KILL, the dead waiter gets the lock
-            self.own.start()
+            self.restart(how)
             self.own.renew(waiter).expect(410)
+            cell.until(lambda: not self.g.ask("GET", "/v1/holders" + self.path)["waiters"], 10, "the queue is empty")
+            self.g.release(held)
             self.own.release(self.own.hold(self.path))
+
+    def test_a_lock_that_a_dead_waiter_got_passes_on_when_its_session_expires(self):
+        self.held = self.g.hold(self.path)
+        waiter = self.own.claim(self.path, ttl_ms=4000).expect(202)
+        self.rival = self.g.claim(self.path).expect(202)
+        self.own.stop(signal.SIGKILL)
+        self.g.release(self.held)
+        self.own.start()
+        self.own.renew(waiter).expect(410)
+        self.passes_on()
+
+    def test_a_release_that_a_crash_cut_off_can_be_repeated(self):
+        self.contest()
+        self.cell.servers[0].pause()
+        try:
+            self.own.release(self.held).expect(204)
+            self.restart()
+            self.assertEqual(self.own.renew(self.held).expect(410)["reason"], "released")
+            self.own.release(self.held).expect(204)
+        finally:
+            self.cell.servers[0].resume()
+        self.assertLess(self.passes_on(), self.held.until)
 
     def test_a_claim_is_resumed_when_the_cell_returns(self):
         self.contest(ttl_ms=12000)
@@ -200,21 +222,42 @@ class Files(Scene):
         self.rival_waits()
         self.resumed(self.held)
 
-    def test_an_outdated_file_releases_no_lock_that_was_promised_since(self):
+    def promise_after_a_copy(self):
+        """Returns the file's content from before the holder got its lock."""
         first = self.g.hold(self.path)
         waiter = self.own.claim(self.path).expect(202)
-        outdated, copied = self.own.file.read_bytes(), time.monotonic()
+        outdated = self.own.file.read_bytes()
         self.rival = self.g.claim(self.path).expect(202)
         self.g.release(first)
-        self.own.reach(waiter, "held")
-        self.own.stop(signal.SIGKILL)
-        cell.until(lambda: time.monotonic() > copied + 0.1, 10, "the file's clock has advanced")
-        self.own.file.write_bytes(outdated)
+        self.held = self.own.reach(waiter, "held")
+        return outdated
+
+    def lock_outlasts_two_starts(self):
         for _ in range(2):
             self.own.start()
             self.own.release(self.own.hold(self.path + "/other"))
+            self.own.renew(self.held).expect(410)
             self.rival_waits()
             self.own.stop(signal.SIGKILL)
+
+    def test_an_outdated_file_releases_no_lock_that_was_promised_since(self):
+        outdated = self.promise_after_a_copy()
+        self.own.stop(signal.SIGKILL)
+        self.own.file.write_bytes(outdated)
+        self.lock_outlasts_two_starts()
+
+    def test_nor_does_a_file_that_is_put_back_under_a_running_gateway(self):
+        self.own.file.write_bytes(self.promise_after_a_copy())
+        self.own.hold(self.path + "/later")
+        self.own.stop(signal.SIGTERM)
+        self.lock_outlasts_two_starts()
+
+    def test_nor_is_such_a_lock_released_early_if_it_was_forced(self):
+        self.own.file.write_bytes(self.promise_after_a_copy())
+        self.own.hold(self.path + "/later")
+        self.own.stop(signal.SIGKILL)
+        self.force()
+        self.lock_outlasts_two_starts()
 
     def test_a_damaged_file_costs_only_the_damaged_claims(self):
         def flip(data):
