@@ -11,6 +11,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "coordd/os/notify.h"
+#include "coordd/os/relay.h"
 #include "libcoord/system/ending.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -45,11 +47,15 @@ static void on_signal(void *context)
     is_interrupted |= info.ssi_signo == SIGINT;
 }
 
-/* Logs each change of the connection to the cell. */
+/* Logs each change of the connection to the cell, and each gap in the log. */
 static void report(void *context)
 {
     (void)context;
     static struct problem last;
+    if (ferror(stderr)) {
+        clearerr(stderr);
+        text_message("gateway: the log omits lines, because its reader was too slow");
+    }
     const char *trouble = calls_trouble();
     if (trouble != NULL && strcmp(trouble, last.text) != 0)
         text_message("gateway: not ready: %s", trouble);
@@ -63,7 +69,6 @@ static bool start_loop(void)
 {
     sigset_t ending = web_ending_signals();
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGXFSZ, SIG_IGN); /* the write to the state file fails instead */
     pthread_sigmask(SIG_BLOCK, &ending, NULL);
     signal_fd = signalfd(-1, &ending, SFD_CLOEXEC | SFD_NONBLOCK);
     if (signal_fd < 0 || !loop_init())
@@ -156,13 +161,12 @@ static int fail_to_listen(const char *address)
     return text_fail(EXIT_REFUSED, "gateway: cannot listen on %s: %s", address, strerror(errno));
 }
 
-int main(int argc, char **argv)
+static int serve(int argc, char **argv)
 {
     uint64_t deadline_ms, claims_max;
     if (argc != 9 || !units_parse_u64(argv[7], &claims_max) ||
         !units_parse_u64(argv[2], &deadline_ms) || deadline_ms > UNITS_DURATION_MS_MAX)
         return text_fail(EXIT_USAGE, "start the gateway with 'coordctl gateway'");
-    ending_prepare();
     gateway.deadline_ms = (int64_t)deadline_ms;
     gateway.claims_max = (size_t)claims_max;
     const struct access_options options = {.token_file = argv[3][0] != '\0' ? argv[3] : NULL,
@@ -187,6 +191,7 @@ int main(int argc, char **argv)
     if (!server_start(listener.fd))
         return fail_to_listen(argv[1]);
     listener_announce(&listener, strcmp(argv[6], "json") == 0);
+    notify_manager("READY=1");
     while (signals_count == 0)
         turn(REPORT_MS);
     if (state_file_is_kept() && !is_interrupted) {
@@ -196,4 +201,16 @@ int main(int argc, char **argv)
     drain();
     listener_remove(&listener);
     return 0;
+}
+
+int main(int argc, char **argv)
+{
+    ending_prepare();
+    signal(SIGXFSZ, SIG_IGN); /* the write to the state file fails instead */
+    /* A stalled reader of the log must not delay a renewal. Both streams may lead to it. */
+    (void)relay_begin(STDERR_FILENO);
+    (void)relay_begin(STDOUT_FILENO);
+    int status = serve(argc, argv);
+    relay_flush();
+    return status;
 }

@@ -65,6 +65,17 @@ static bool lock(struct problem *why)
     return true;
 }
 
+/* Goes on without the file, and returns true. It is emptied, because an outdated record could make
+ * the next gateway resume a claim that was reported as lost. */
+static bool give_up(void)
+{
+    text_message("gateway: cannot write %s, so the next restart ends all claims: %s", path,
+                 strerror(errno));
+    CHECK(fd < 0 || ftruncate(fd, 0) == 0 || unlink(path) == 0);
+    is_kept = false;
+    return true;
+}
+
 /* Empties a file whose header is not the one that this gateway would write. */
 static bool claim_file(const struct stat *status, struct problem *why)
 {
@@ -77,32 +88,38 @@ static bool claim_file(const struct stat *status, struct problem *why)
     snprintf(ours, sizeof(ours), FORMAT " %s %ju %ju\n", boot, (uintmax_t)status->st_dev,
              (uintmax_t)status->st_ino);
     ssize_t count = pread(fd, found, sizeof(found), 0);
+    is_kept = true;
     if (count == HEADER_BYTES && memcmp(ours, found, sizeof(ours)) == 0)
         return true;
     if (count != 0)
         text_message(
             "gateway: %s is a copy, is damaged, or is from another boot; its claims expire", path);
+    errno = ENOSPC; /* of a short write */
     return (ftruncate(fd, 0) == 0 && pwrite(fd, ours, sizeof(ours), 0) == HEADER_BYTES) ||
-           problem_errno(why, "write", path);
+           give_up();
+}
+
+static bool lacks_space(void)
+{
+    return errno == ENOSPC || errno == EDQUOT;
 }
 
 bool state_file_open(const char *folder, struct problem *why)
 {
     struct stat status;
-    if (mkdir(folder, S_IRWXU) != 0 && errno != EEXIST)
-        return problem_errno(why, "create", folder);
     path = memory_join(folder, "/", "gateway-claims");
+    if (mkdir(folder, S_IRWXU) != 0 && errno != EEXIST)
+        return lacks_space() ? give_up() : problem_errno(why, "create", folder);
     fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, S_IRUSR | S_IWUSR);
     if (fd < 0 || fstat(fd, &status) != 0)
-        return problem_errno(why, "open", path);
+        return lacks_space() ? give_up() : problem_errno(why, "open", path);
     if (!S_ISREG(status.st_mode) || status.st_uid != geteuid() ||
         (status.st_mode & (S_IRWXG | S_IRWXO)) != 0)
         return problem_set(why,
                            "%s holds secrets, so it must be a file of the gateway's user with mode "
                            "0600; remove it",
                            path);
-    is_kept = lock(why) && claim_file(&status, why);
-    return is_kept;
+    return lock(why) && claim_file(&status, why);
 }
 
 bool state_file_is_kept(void)
@@ -111,15 +128,6 @@ bool state_file_is_kept(void)
 }
 
 /* ---- writing ---- */
-
-/* An outdated record could make the next gateway resume a claim that was reported as lost. */
-static void give_up(void)
-{
-    text_message("gateway: cannot write %s, so the next restart ends all claims: %s", path,
-                 strerror(errno));
-    CHECK(ftruncate(fd, 0) == 0 || unlink(path) == 0);
-    is_kept = false;
-}
 
 static void put(uint32_t slot, const struct saved_claim *saved)
 {
@@ -130,7 +138,7 @@ static void put(uint32_t slot, const struct saved_claim *saved)
     r.checksum = checksum_of(&r);
     errno = ENOSPC; /* of a short write */
     if (is_kept && pwrite(fd, &r, sizeof(r), offset_of(slot)) != (ssize_t)sizeof(r))
-        give_up();
+        (void)give_up();
 }
 
 static void free_slot(uint32_t slot)

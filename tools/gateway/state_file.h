@@ -24,7 +24,8 @@ struct saved_claim {
     char sequencer[SAVED_SEQUENCER_BYTES];
 };
 
-/* Creates the folder if it is missing, and waits briefly for a gateway that is ending. */
+/* Creates the folder if it is missing, and waits briefly for a gateway that is ending. On a full
+ * disk it succeeds, but the file is not kept. */
 bool state_file_open(const char *folder, struct problem *why);
 /* False without --state-dir, and after a write has failed. */
 bool state_file_is_kept(void);

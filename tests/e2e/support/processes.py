@@ -177,6 +177,9 @@ class Running:
         return self._read(self.out)
 
     def complained(self):
+        """A server or gateway writes through a relay thread, which is runnable until it has copied all lines."""
+        relays = threads_named(self.process.pid, "relay") if self.process.poll() is None else []
+        until(lambda: all(state_of(relay) not in ("R", "D") for relay in relays), 30, "its log is written")
         return self._read(self.err)
 
     def lines(self):
