@@ -30,7 +30,10 @@ const char *calls_trouble(void)
         return "the gateway is stopping";
     if (coord_keeper_error(keeper) != COORD_OK)
         return coord_error_detail();
-    return coord_session_safe_ms(current) > 0 ? NULL : "the cell does not answer";
+    if (coord_session_safe_ms(current) > 0)
+        return NULL;
+    return coord_client_tls_error(gateway.client) != COORD_OK ? coord_error_detail()
+                                                              : "the cell does not answer";
 }
 
 static void on_deadline(void *context)

@@ -251,6 +251,7 @@ void claim_lose(struct http_claim *c, enum loss_reason reason, int64_t release_m
     c->is_lost = true;
     c->release_ms = c->promised_ms != 0 ? release_ms : 0;
     c->loss.reason = reason;
+    loss_note_refusal(&c->loss);
     loss_log(&c->loss, c->path);
     if (c->promised_ms != 0)
         claim_save(c);

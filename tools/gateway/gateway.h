@@ -120,8 +120,10 @@ enum loss_reason {
 struct loss {
     enum loss_reason reason;
     coord_error error; /* only of LOSS_REFUSED */
-    char *detail;      /* owned; likewise */
+    char *detail;      /* owned; if not NULL, it replaces the reason's text */
 };
+/* If a refused certificate explains the end of the session, the loss's text then names it. */
+void loss_note_refusal(struct loss *loss);
 /* Adds "reason" and "text", and the "error" of a refusal. */
 void loss_add_json(const struct loss *loss, cJSON *object);
 /* Says nothing of a claim that its client has ended. `path` may be NULL. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/units.h"
+#include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/gateway/gateway.h"
 
@@ -45,6 +46,13 @@ static bool is_clients_wish(const struct loss *loss)
 static const char *text_of(const struct loss *loss)
 {
     return loss->detail != NULL ? loss->detail : reasons[loss->reason].text;
+}
+
+void loss_note_refusal(struct loss *loss)
+{
+    if (loss->reason == LOSS_SESSION_ENDED && loss->detail == NULL &&
+        coord_client_tls_error(gateway.client) != COORD_OK)
+        loss->detail = memory_join(text_of(loss), ": ", coord_error_detail());
 }
 
 void loss_add_json(const struct loss *loss, cJSON *object)

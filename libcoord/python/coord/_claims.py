@@ -153,7 +153,9 @@ class Claim:
             self._log_loss()
 
     def _lose(self, reason: str) -> bool:
-        is_news, self.reason = not self.reason, self.reason or reason
+        is_news = not self.reason
+        if is_news:
+            self.reason = reason + (self.connection.tls_error() if reason in (_LAPSED, _EXPIRED) else "")
         self.lost.seal()
         self.ended.seal()
         self.ticket.leave()

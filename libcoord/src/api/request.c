@@ -4,6 +4,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
+#include "libcoord/src/io/unreached.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
@@ -59,6 +60,7 @@ static void explain_unanswered(struct coord_session *s, struct call *c)
 static void explain(struct coord_session *s, struct call *c, const struct client_effect *e)
 {
     bool is_local = e->answer == NULL;
+    char refusal[DETAIL_BYTES];
     if (is_local && (e->status == ERR_TIMEOUT || e->status == ERR_MAYBE_APPLIED))
         explain_unanswered(s, c);
     else if (e->status == ERR_EXPIRED && epoch_is_after(atomic_load(&s->client->epoch), s->id))
@@ -68,6 +70,8 @@ static void explain(struct coord_session *s, struct call *c, const struct client
     else if (e->status == ERR_EXPIRED && s->closing && !c->essential)
         (void)snprintf(c->detail, sizeof c->detail, "the session was closed; the call %s applied",
                        e->maybe_applied ? "may have been" : "was not");
+    else if (e->status == ERR_EXPIRED && unreached_refusal(s->client, refusal))
+        (void)snprintf(c->detail, sizeof c->detail, "%s; %.190s", detail_of(e), refusal);
     else if (is_local && e->status == ERR_QUOTA)
         (void)snprintf(c->detail, sizeof c->detail, "the limit is %d watches per session",
                        CLIENT_SESSION_WATCHES_MAX);

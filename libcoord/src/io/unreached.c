@@ -53,6 +53,29 @@ void unreached_note_refusal(struct conn *c, const char *why)
     pthread_mutex_unlock(&c->client->mutex);
 }
 
+bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES])
+{
+    pthread_mutex_lock(&client->mutex);
+    bool is_refused = is_recent(client->tls_refusal_ns);
+    if (is_refused)
+        memcpy(ret, client->tls_refusal, DETAIL_BYTES);
+    pthread_mutex_unlock(&client->mutex);
+    return is_refused;
+}
+
+coord_error coord_client_tls_error(coord_client *client)
+{
+    char refusal[DETAIL_BYTES];
+    if (client == NULL)
+        return fail_null("client");
+    coord_error e = check_process(client);
+    if (e != COORD_OK)
+        return e;
+    detail_clear();
+    return unreached_refusal(client, refusal) ? fail(COORD_ERR_UNAVAILABLE, "%s", refusal)
+                                              : COORD_OK;
+}
+
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])
 {
     (void)snprintf(ret, DETAIL_BYTES, EPOCH_OUTDATED_FORMAT, UINT64_C(1),

@@ -218,6 +218,7 @@ static void look(const struct cell *cell, struct belief *b)
 struct report {
     const char *lost;  /* the reason, or NULL */
     int start_error;   /* an errno, or 0 */
+    char refusal[256]; /* of a certificate, at the time of the loss */
     char failure[256]; /* why no guardian was started */
     bool uncontained;
     struct killed {
@@ -251,11 +252,13 @@ static void print_report(const struct report *r, const struct arguments *a, cons
     if (r->killed_count == COORD_KILLED_SESSIONS_MAX)
         text_message("%s: further killed sessions are not listed", path);
     if (r->lost != NULL)
-        text_message("%s: lost: %s", path, r->lost);
+        text_message("%s: lost: %s%s", path, r->lost, r->refusal);
 }
 
-static int lost(const struct belief *b, struct report *report)
+static int lost(const struct cell *cell, const struct belief *b, struct report *report)
 {
+    if (!b->taken && coord_client_tls_error(cell->client) != COORD_OK)
+        snprintf(report->refusal, sizeof(report->refusal), ": %s", coord_error_detail());
     report->lost = b->killed  ? "our session was killed"
                    : b->taken ? "it was taken by force"
                               : "the cell did not renew our lease in time";
@@ -298,7 +301,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     if (error == COORD_ERR_NOT_HELD || error == COORD_ERR_JEOPARDY) {
         look(cell, b);
         b->taken = error == COORD_ERR_NOT_HELD;
-        return lost(b, report);
+        return lost(cell, b, report);
     }
     if (error != COORD_OK) {
         snprintf(report->failure, sizeof(report->failure), "%s", coord_error_detail());
@@ -318,7 +321,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     report->start_error = end.start_error;
     b->killed = end.cause == COORD_COMMAND_SESSION_KILLED;
     b->taken = b->killed || end.cause == COORD_COMMAND_REVOKED;
-    return end.cause == COORD_COMMAND_EXITED ? end.code : lost(b, report);
+    return end.cause == COORD_COMMAND_EXITED ? end.code : lost(cell, b, report);
 }
 
 void hold_print(const struct arguments *a, const char *path, const coord_lock *lock)
@@ -351,7 +354,7 @@ static int keep_until_told(const struct cell *cell, struct belief *b, struct rep
         look(cell, b);
         int64_t left_ms = b->until_ms - signals_now_ms();
         if (left_ms <= 0 || b->taken)
-            return lost(b, report);
+            return lost(cell, b, report);
         if (signals_is_end(signals_wait(lease_clock_timeout(left_ms))))
             return EXIT_DONE;
     }
