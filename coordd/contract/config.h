@@ -16,6 +16,7 @@ struct backup_status {
 };
 
 enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 }; /* further ones are left out */
+enum { TRANSPORT_PRINCIPAL_BYTES = 256 };
 
 /* The fields of coord.v1.Founding. Longer texts are cut. */
 struct founding_status {
@@ -41,6 +42,12 @@ struct machine_status {
     int32_t clock_skew_ppm;
 };
 
+/* The certificate with which a client has connected. All zero: none. */
+struct client_certificate {
+    char principal[TRANSPORT_PRINCIPAL_BYTES];
+    int64_t start_s, end_s; /* Unix time */
+};
+
 /* What the network layer adds to status answers. */
 struct transport_status {
     uint32_t plain_connections;
@@ -52,6 +59,9 @@ struct transport_status {
     void *machine_context; /* borrowed */
     bool has_certificate, certificate_fresh;
     int32_t certificate_days;
+    struct client_certificate client; /* the one that ends first */
+    int32_t client_days;
+    bool client_ends_soon;
     char revocations_hash[17]; /* of the lists in force, in hexadecimal */
     uint64_t revoked_count;
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES];

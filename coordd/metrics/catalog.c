@@ -149,6 +149,18 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
           "Connections that clients keep to this member for the next change of leader.");
 }
 
+static void describe_client(struct page *p, const struct client_certificate *c)
+{
+    if (c->end_s == 0)
+        return;
+    page_gauge(page_with(p, "client", c->principal),
+               "coord_client_certificate_start_timestamp_seconds", (double)c->start_s,
+               "Unix time from which the client's certificate that expires first is valid.");
+    page_gauge(page_with(p, "client", c->principal),
+               "coord_client_certificate_expiry_timestamp_seconds", (double)c->end_s,
+               "Unix time at which the first certificate of a client with a session expires.");
+}
+
 static void describe_state(struct page *p, const struct cell_sample *c)
 {
     const struct replica_stats *f = &c->stats;
@@ -213,6 +225,7 @@ void catalog_print(const struct sample *s, FILE *out)
             describe_byzantine(&p, &c->stats);
         describe_log(&p, c);
         describe_requests(&p, c);
+        describe_client(&p, &c->host.client);
         describe_state(&p, c);
         describe_disk(&p, c);
     }

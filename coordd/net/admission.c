@@ -3,6 +3,7 @@
 #include "coordd/net/admission.h"
 
 #include <inttypes.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -134,6 +135,14 @@ static bool is_one_too_many(const struct admission *a, int fd, const struct conn
     return true;
 }
 
+void admission_note_dates(struct connection *c, const STACK_OF(X509) * chain)
+{
+    if (sk_X509_num(chain) <= 0)
+        return;
+    c->certificate_start_s = tls_seconds(X509_get0_notBefore(sk_X509_value(chain, 0)));
+    c->certificate_end_s = tls_seconds(X509_get0_notAfter(sk_X509_value(chain, 0)));
+}
+
 struct verdict admission_decide(const struct admission *a, int fd, bool local,
                                 struct tls_socket *socket)
 {
@@ -148,6 +157,8 @@ struct verdict admission_decide(const struct admission *a, int fd, bool local,
         c.kind = CONNECTION_TLS;
     if (!authenticate(a, fd, &c, &v))
         return v;
+    if (socket != NULL)
+        admission_note_dates(&c, SSL_get0_verified_chain(tls_socket_ssl(socket)));
     bool member =
         socket != NULL ? tls_peer_is_member(a->tls, socket, 0) : !local && looks_like_member(fd);
     bool limited = a->counts != NULL && a->connections_max != 0;

@@ -49,6 +49,9 @@ struct verdict {
 struct verdict admission_decide(const struct admission *a, int fd, bool local,
                                 struct tls_socket *socket);
 
+/* Copies the dates of the peer's certificate, which is the first of `chain`. Accepts NULL. */
+void admission_note_dates(struct connection *c, const STACK_OF(X509) * chain);
+
 /* For a client whose calls come over `carrier`. `chain` may be NULL. */
 struct verdict admission_decide_forwarded(const struct admission *a,
                                           const struct connection *carrier,

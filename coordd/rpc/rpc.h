@@ -18,6 +18,7 @@
 #ifndef COORD_RPC_RPC_H
 #define COORD_RPC_RPC_H
 
+#include "coordd/contract/config.h"
 #include "coordd/contract/effects.h"
 #include "coordd/contract/member.h"
 #include "coordd/net/tls_socket.h"
@@ -133,5 +134,8 @@ struct rpc_counters {
     uint64_t client_bytes_in, client_bytes_out, peer_bytes_in, peer_bytes_out;
 };
 struct rpc_counters rpc_counters(const struct rpc *rpc);
+/* Of the clients with a session's stream here, forwarded or not, the one whose certificate ends
+ * first. Short-lived certificates are skipped. */
+struct client_certificate rpc_first_expiry(const struct rpc *rpc);
 
 #endif

@@ -28,6 +28,7 @@
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
+#include "libcoord/base/validity.h"
 
 enum {
     STREAM_PLACE_BITS = 17, /* of an id; the rest is a serial number */
@@ -60,6 +61,7 @@ struct stream {
     struct list dirty;    /* in port->streams_dirty, or alone */
     struct list linger;   /* in port->streams_linger, or alone */
     int64_t linger_until_ns;
+    struct avl_node by_expiry; /* in rpc->streams_by_expiry, if reports_expiry */
 
     bool is_standby; /* forward/standby.c */
     bool told;       /* STREAM_OPENED */
@@ -105,6 +107,34 @@ static void stream_place(struct port *port, struct stream *s)
     s->id = ++port->streams_serial << STREAM_PLACE_BITS | place;
 }
 
+/* Only sessions count: their clients stay connected, and have something to lose. */
+static bool reports_expiry(const struct stream *s)
+{
+    return (s->kind == REPLICA_STREAM_SESSION || s->kind == REPLICA_STREAM_ZOOKEEPER) &&
+           validity_is_lasting(s->from->certificate_start_s, s->from->certificate_end_s);
+}
+
+static int by_expiry(const void *key, const struct avl_node *node)
+{
+    const struct stream *a = key, *b = container_of(node, struct stream, by_expiry);
+    if (a->from->certificate_end_s != b->from->certificate_end_s)
+        return a->from->certificate_end_s < b->from->certificate_end_s ? -1 : 1;
+    return a->id < b->id ? -1 : a->id > b->id;
+}
+
+struct client_certificate rpc_first_expiry(const struct rpc *rpc)
+{
+    struct client_certificate first = {.end_s = 0};
+    const struct stream *s =
+        container_of_or_null(avl_first(&rpc->streams_by_expiry), struct stream, by_expiry);
+    if (s == NULL)
+        return first;
+    (void)snprintf(first.principal, sizeof first.principal, "%s", s->from->principal);
+    first.start_s = s->from->certificate_start_s;
+    first.end_s = s->from->certificate_end_s;
+    return first;
+}
+
 static void stream_forget_queue(struct stream *s)
 {
     s->rpc->port->queued_bytes -= s->queue.length;
@@ -123,6 +153,8 @@ static void stream_free_if_done(struct stream *s)
     list_remove(&s->lagging);
     list_remove(&s->unread);
     list_remove(&s->linger);
+    if (reports_expiry(s))
+        avl_remove(&rpc->streams_by_expiry, &s->by_expiry);
     rpc->port->streams[s->id & ((1u << STREAM_PLACE_BITS) - 1)] = NULL;
     rpc->port->streams_count--;
     rpc->counters.streams_count--;
@@ -351,6 +383,8 @@ static void stream_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_
     list_init(&s->unread);
     list_init(&s->linger);
     stream_place(rpc->port, s);
+    if (reports_expiry(s))
+        CHECK(avl_insert(&rpc->streams_by_expiry, &s->by_expiry, s, by_expiry) == NULL);
     s->is_standby = is_standby;
     rpc->counters.standbys_count += is_standby;
     rpc->forwarding.secure_standbys_count += is_standby && from->kind == CONNECTION_TLS;

@@ -96,3 +96,9 @@ bool access_denies_session(struct service *sv, struct client_stream *s, uint64_t
     requests_refuse_session(sv, s, ERR_PERMISSION, why);
     return true;
 }
+
+bool access_shows_principal(const struct service *sv, const char *principal, const char *other)
+{
+    return !acl_any(sv->state) || strcmp(principal, other) == 0 ||
+           acl_allows(sv->state, principal, slice_of_string("/"), ACL_NAMED_ADMIN);
+}

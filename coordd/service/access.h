@@ -16,6 +16,8 @@ bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t se
                         const Coord__V1__Read *read);
 /* True: the session belongs to another user, and the stream was ended with PERMISSION. */
 bool access_denies_session(struct service *sv, struct client_stream *s, uint64_t session);
+/* Whether `principal` may learn that `other` is a client of the cell. */
+bool access_shows_principal(const struct service *sv, const char *principal, const char *other);
 
 /* acl_answer.c */
 void acl_answer(struct service *sv, struct client_stream *s, uint64_t seq,

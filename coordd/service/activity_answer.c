@@ -17,12 +17,6 @@ static bool sees_path(const struct service *sv, const char *principal, const cha
             acl_allows(sv->state, principal, slice_of_string(path), ACL_READ));
 }
 
-static bool sees_principal(const struct service *sv, const char *principal, const char *other)
-{
-    return !acl_any(sv->state) || strcmp(principal, other) == 0 ||
-           acl_allows(sv->state, principal, slice_of_string("/"), ACL_NAMED_ADMIN);
-}
-
 static size_t describe_busy(const struct service *sv, const char *principal, bool of_paths,
                             Coord__V1__Activity__Busy *items, Coord__V1__Activity__Busy **pointers)
 {
@@ -35,7 +29,7 @@ static size_t describe_busy(const struct service *sv, const char *principal, boo
         /* One sample of many requests says nothing of its key. */
         if (slot->count < 2 * (uint64_t)sv->activity.stride - 1 ||
             (count == ACTIVITY_SHOWN_MAX && slot->count <= items[count - 1].count) ||
-            !(of_paths ? sees_path : sees_principal)(sv, principal, text))
+            !(of_paths ? sees_path : access_shows_principal)(sv, principal, text))
             continue;
         count += count < ACTIVITY_SHOWN_MAX;
         size_t at = count - 1;
@@ -66,7 +60,7 @@ static size_t describe_slowest(const struct service *sv, const char *principal,
 
     for (const struct slow_write *w = all; w < all + ACTIVITY_SHOWN_MAX; w++) {
         if (w->total_ns == 0 || sv->now_ns - w->done_ns >= ms_to_ns(ACTIVITY_SLOW_MS) ||
-            !sees_principal(sv, principal, w->principal) ||
+            !access_shows_principal(sv, principal, w->principal) ||
             (w->path[0] != '\0' && !sees_path(sv, principal, w->path)))
             continue;
         size_t at = count++;

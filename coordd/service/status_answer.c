@@ -1,4 +1,5 @@
 /* status_answer.c - tells clients about this member and about the member list. */
+#include "coordd/service/access.h"
 #include "coordd/service/inner.h"
 
 _Static_assert((int)MEMBER_LEAVING == COORD__V1__MEMBER_INFO__ROLE__LEAVING &&
@@ -142,6 +143,22 @@ static void describe_transport(const struct transport_status *t, Coord__V1__Memb
     member->n_tls_warnings = t->warnings_count;
 }
 
+/* Returns `ret`, or NULL if there is no client that `caller` may see. */
+static Coord__V1__ClientCertificate *describe_client(const struct service *sv, const char *caller,
+                                                     Coord__V1__ClientCertificate *ret)
+{
+    const struct transport_status *t = sv->config->transport;
+
+    if (t == NULL || t->client.end_s == 0 ||
+        !access_shows_principal(sv, caller, t->client.principal))
+        return NULL;
+    coord__v1__client_certificate__init(ret);
+    ret->principal = (char *)(uintptr_t)t->client.principal;
+    ret->days = t->client_days;
+    ret->ends_soon = t->client_ends_soon;
+    return ret;
+}
+
 static void describe_founding(const struct founding_status *f, Coord__V1__Founding *founding)
 {
     coord__v1__founding__init(founding);
@@ -195,6 +212,7 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
 {
     Coord__V1__Vitals vitals;
     Coord__V1__Founding founding;
+    Coord__V1__ClientCertificate client;
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
     Coord__V1__MemberStatus member = COORD__V1__MEMBER_STATUS__INIT;
     const struct cell_config *list = status_members(sv);
@@ -246,6 +264,7 @@ static void send_status(struct service *sv, struct client_stream *s, uint64_t se
         describe_founding(&sv->config->transport->epoch.founding, member.founding = &founding);
     if (sv->link_host != NULL)
         member.byzantine = sv->link_host->status(sv->link_host->context);
+    member.client_certificate = describe_client(sv, s->principal, &client);
     member.activity = activity;
     member.awaited = view.awaited;
     member.n_awaited = view.awaited_count;

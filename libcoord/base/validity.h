@@ -5,7 +5,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { VALIDITY_WARNING_DAYS_MAX = 30 };
+enum { VALIDITY_WARNING_DAYS_MAX = 30, VALIDITY_LASTING_DAYS_MIN = 14 };
+
+/* A program renews a certificate with a shorter life, and connections often outlive it. */
+static inline bool validity_is_lasting(int64_t start, int64_t end)
+{
+    return end - start >= VALIDITY_LASTING_DAYS_MIN * INT64_C(86400);
+}
 
 /* In the last quarter of its life, and at most 30 days ahead. All are Unix times in seconds. */
 static inline bool validity_ends_soon(int64_t start, int64_t end, int64_t now)

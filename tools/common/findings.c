@@ -429,6 +429,24 @@ static void check_certificate(struct findings *f, const coord_member_info *m)
             "settings, or with 'coordd serve --tls require'");
 }
 
+/* Only a remark, because the client may have a renewed certificate for its next connection. */
+void findings_of_client(struct findings *f, const coord_connected_certificate *c)
+{
+    if (c == NULL || !c->ends_soon)
+        return;
+    struct finding *found =
+        c->days < 0 ? findings_add(f, WARNING, "client-certificate", 0,
+                                   "client %s is connected with a certificate that has expired",
+                                   c->principal)
+                    : findings_add(f, WARNING, "client-certificate", 0,
+                                   "client %s is connected with a certificate that expires in %d "
+                                   "days",
+                                   c->principal, c->days);
+    found->remark = true;
+    findings_remedy(found, "coordctl cert renew DIR NAME, and copy that folder to each machine of "
+                           "this client; the warning ends when they have reconnected");
+}
+
 static void check_backup(struct findings *f, const coord_member_info *m, int64_t now_ms)
 {
     char age[UNITS_TIME_BYTES], every[UNITS_TIME_BYTES];
@@ -596,6 +614,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     }
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status, i);
+    findings_of_client(f, status->client_certificate);
     check_zones(f, list);
     slowness_find(f, status);
 }

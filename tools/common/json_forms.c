@@ -191,6 +191,17 @@ static void add_listed(cJSON *member, const coord_member_info *m)
     json_add_text(member, "revocations_hash", m->revocations_hash);
 }
 
+static cJSON *client_certificate_json(const coord_connected_certificate *c)
+{
+    if (c == NULL)
+        return cJSON_CreateNull();
+    cJSON *object = cJSON_CreateObject();
+    json_add_text(object, "principal", c->principal);
+    cJSON_AddItemToObject(object, "days", cJSON_CreateNumber(c->days));
+    json_add_bool(object, "ends_soon", c->ends_soon);
+    return object;
+}
+
 cJSON *status_json(const coord_status *status)
 {
     cJSON *object = cJSON_CreateObject(), *members = cJSON_CreateArray();
@@ -205,6 +216,8 @@ cJSON *status_json(const coord_status *status)
     json_add_u64(object, "state_bytes", status->state_bytes);
     json_add_u64(object, "state_bytes_max", status->state_bytes_max);
     json_add_cell(object, status->list);
+    cJSON_AddItemToObject(object, "client_certificate",
+                          client_certificate_json(status->client_certificate));
     for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         cJSON *member = cJSON_CreateObject();

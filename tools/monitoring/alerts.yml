@@ -246,3 +246,14 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon."
           runbook_url: docs/operating.md#a-certificate-expires
+
+      - alert: CoordClientCertificateExpires
+        expr: |
+          min by (job, cell, client) (
+            coord_client_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+              unless 4 * (coord_client_certificate_expiry_timestamp_seconds - time())
+                >= coord_client_certificate_expiry_timestamp_seconds - coord_client_certificate_start_timestamp_seconds)
+        labels: {severity: warning}
+        annotations:
+          summary: "Client {{ $labels.client }} of cell {{ $labels.cell }} is connected with a certificate that expires soon, or has expired."
+          runbook_url: docs/operating.md#a-certificate-expires

@@ -27,15 +27,16 @@ struct connection_counts {
 
 struct connection {
     enum connection_kind kind;
-    int fd;                           /* set by connection_add */
-    bool lacks_tls;                   /* `tls = require` would refuse it; counted as plain */
-    bool reserved;                    /* it has one of the places for members */
-    bool has_share;                   /* its principal may not take all connections or calls */
-    bool is_carrier;                  /* dialled for forwarded calls, and read like a client */
-    const char *principal;            /* copied */
-    struct tls_socket *socket;        /* owned; NULL without TLS */
-    struct connection_counts *counts; /* borrowed until connections_detach; or NULL */
-    const void *verifier;             /* only compared, by connections_cut */
+    int fd;                /* set by connection_add */
+    bool lacks_tls;        /* `tls = require` would refuse it; counted as plain */
+    bool reserved;         /* it has one of the places for members */
+    bool has_share;        /* its principal may not take all connections or calls */
+    bool is_carrier;       /* dialled for forwarded calls, and read like a client */
+    const char *principal; /* copied */
+    int64_t certificate_start_s, certificate_end_s; /* Unix time; 0 without a certificate */
+    struct tls_socket *socket;                      /* owned; NULL without TLS */
+    struct connection_counts *counts;               /* borrowed until connections_detach; or NULL */
+    const void *verifier;                           /* only compared, by connections_cut */
     /* Set by this module. */
     uint64_t serial;
     atomic_uint holders;

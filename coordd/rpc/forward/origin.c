@@ -98,6 +98,7 @@ static struct origin *origin_new(struct rpc *rpc, grpc_call *call,
     o->client.kind = CONNECTION_FORWARDED;
     o->client.principal = o->principal;
     o->client.has_share = has_share;
+    admission_note_dates(&o->client, chain);
     o->carrier = connection_hold(carrier);
     o->chain = chain;
     connection_time_reads(carrier);

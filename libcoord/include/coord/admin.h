@@ -124,6 +124,13 @@ typedef struct coord_founding {
     uint64_t backup_bytes, nodes_count;
     char *warning; /* a backup with much more data was passed over; or "" */
 } coord_founding;
+/* The certificate with which a client has connected. The client may have got a newer one since.
+ * Since 0.8. */
+typedef struct coord_connected_certificate {
+    char *principal;
+    int32_t days;   /* whole days until it ends; negative: it has expired */
+    bool ends_soon; /* in the last quarter of its life, and within 30 days */
+} coord_connected_certificate;
 typedef struct coord_status {
     char cell[33];
     char *cell_name;
@@ -155,6 +162,10 @@ typedef struct coord_status {
         *warning_remedies; /* for each: its last part, behind "; ", or NULL if it has none */
     /* Since 0.6. NULL unless the process that founded this epoch has answered. */
     coord_founding *founding;
+    /* Since 0.8. Of the clients that have a session, the one whose certificate ends first. Those
+     * that are valid for less than 14 days are skipped. NULL if there is none, or if the caller
+     * may not list that client's sessions. */
+    coord_connected_certificate *client_certificate;
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */

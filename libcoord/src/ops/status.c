@@ -102,6 +102,18 @@ static void note_founding(coord_status *s, const Coord__V1__MemberStatus *from)
                                     .warning = check_strdup(f->warning)};
 }
 
+static void note_client(coord_status *s, const Coord__V1__ClientCertificate *from)
+{
+    if (from == NULL ||
+        (s->client_certificate != NULL && s->client_certificate->days <= from->days))
+        return;
+    if (s->client_certificate == NULL)
+        s->client_certificate = check_calloc(1, sizeof *s->client_certificate);
+    set_text(&s->client_certificate->principal, from->principal);
+    s->client_certificate->days = from->days;
+    s->client_certificate->ends_soon = from->ends_soon;
+}
+
 static void note_member(struct survey *survey, const Coord__V1__MemberStatus *from)
 {
     coord_status *s = survey->status;
@@ -112,6 +124,7 @@ static void note_member(struct survey *survey, const Coord__V1__MemberStatus *fr
     member_list_note(&s->list, from, leads);
     note_vitals(survey, from);
     note_founding(s, from);
+    note_client(s, from->client_certificate);
     coord_member *m = member_of(s, from->id);
     set_text(&m->address, from->address);
     set_text(&m->role, from->role);
@@ -176,6 +189,9 @@ static void status_release(coord_status *s)
         free(s->founding->warning);
     }
     free(s->founding);
+    if (s->client_certificate != NULL)
+        free(s->client_certificate->principal);
+    free(s->client_certificate);
     coord_member_list_free(s->list);
     free(s->members);
     free(s->warnings);

@@ -213,11 +213,12 @@ class Names(Case):
         own = Secured(2)
         own.options += ("--backup-dir", f"{own.top}/backups", "--backup-every", "1s")
         cls.enterClassContext(own)
+        cls.enterClassContext(own.begin("lock", "/held"))
 
         def complete():
             answer = ask(own.leader().metrics, "/metrics")
-            return "coord_backup_last" in answer.text and "coord_voters_alive" in answer.text and answer
-        cls.answer = cell.until(complete, 20, "the leader has a backup")
+            return all(name in answer.text for name in ("coord_backup_last", "coord_voters_alive", "coord_client_cert")) and answer
+        cls.answer = cell.until(complete, 20, "the leader has a backup and a client")
         cls.types = dict(re.findall(r"(?m)^# TYPE (\S+) (\S+)$", cls.answer.text))
 
     def named_in(self, *files):
@@ -248,7 +249,7 @@ class Names(Case):
 
     @cell.not_replayed
     def test_the_labels_are_the_known_ones(self):
-        self.assert_none(set(re.findall(r'(\w+)="', self.answer.text)) ^ {"cell", "peer", "kind", "reason", "le", "version"},
+        self.assert_none(set(re.findall(r'(\w+)="', self.answer.text)) ^ {"cell", "client", "peer", "kind", "reason", "le", "version"},
                          "list a new label here, if the number of its values has a bound")
 
     def test_the_page_follows_the_format_and_the_conventions(self):

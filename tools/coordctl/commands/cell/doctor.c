@@ -317,8 +317,8 @@ static const struct command rows[] = {
                 "nothing into a pipe if it finds nothing. Exits with 1 if it finds a fault,\n"
                 "with 70 if nobody leads, and with 69 if no server answers. An old wait for\n"
                 "a lock, a distant leader, a member that is short of CPU time, a cell without\n"
-                "access lists, and access lists without TLS are remarks: they leave the code\n"
-                "at 0.\n",
+                "access lists, access lists without TLS, and another client's certificate\n"
+                "that ends soon are remarks: they leave the code at 0.\n",
      .example = "doctor",
      .form = {.operands = "", .options = {&option_strict}},
      .run = doctor},

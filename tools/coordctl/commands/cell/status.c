@@ -174,11 +174,12 @@ static void status_table(const coord_status *status)
         printf(
             "\nwarning: only %zu of %zu members are available; one more failure stops the cell\n",
             (size_t)__builtin_popcount(standing_mesh(status).counting), status->members_count);
-    struct findings quorum = {0};
-    findings_of_quorum(&quorum, status, status);
-    for (size_t i = 0; i < quorum.count; i++)
-        text_line("warning: %s", quorum.list[i].cause);
-    findings_release(&quorum);
+    struct findings found = {0};
+    findings_of_quorum(&found, status, status);
+    findings_of_client(&found, status->client_certificate);
+    for (size_t i = 0; i < found.count; i++)
+        text_line("warning: %s", found.list[i].cause);
+    findings_release(&found);
     for (size_t i = 0; i < status->warnings_count; i++)
         text_line("warning: %s", status->warnings[i]);
     warn_of_certificates(status->list);
