@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "libcoord/base/address.h"
+#include "libcoord/base/lookalike.h"
 #include "tools/common/disk.h"
 #include "tools/gateway/gateway.h"
 
@@ -26,11 +27,15 @@ static bool read_token(const char *file, struct problem *why)
         return problem_set(why, "--token-file: cannot read %s: %s", file, strerror(errno));
     while (token_length > 0 && strchr(" \t\r\n", token[token_length - 1]) != NULL)
         token_length--;
-    bool is_word = token_length > 0;
-    for (size_t i = 0; i < token_length; i++)
-        is_word &= token[i] > ' ' && token[i] <= '~';
-    return is_word ||
-           problem_set(why, "--token-file: %s must have one word of printable ASCII", file);
+    size_t length = 0;
+    while (length < token_length && token[length] > ' ' && token[length] <= '~')
+        length++;
+    if (length > 0 && length == token_length)
+        return true;
+    const char *culprit =
+        length < token_length ? lookalike_at(token + length, token_length - length).name : NULL;
+    return problem_set(why, "--token-file: %s must have one word of printable ASCII%s%s", file,
+                       culprit != NULL ? ", but contains " : "", culprit != NULL ? culprit : "");
 }
 
 bool access_configure(const struct listener *l, const struct access_options *o, struct problem *why)

@@ -209,6 +209,14 @@ class Refusals(Case):
             self.assertEqual(done.returncode, 2)
             self.assertIn(named, done.stderr)
 
+    def test_an_invisible_character_in_the_token_file_is_named(self):
+        file = pathlib.Path(self.cell.top, "copied-token")
+        for content, name in ("\ufeffsecret\r\n", "a byte order mark"), ("sec\u200bret", "a zero-width space"), ("secret\xa0\n", "a no-break space"):
+            file.write_text(content, "utf-8")
+            done = self.cell.ctl("gateway", "--listen", "127.0.0.1:0", "--token-file", str(file))
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("contains " + name, done.stderr)
+
     def test_a_unix_socket_is_private_and_replaces_only_a_dead_one(self):
         path = self.cell.top + "/socket"
         for _ in range(2):

@@ -7,8 +7,19 @@ import tempfile
 import unittest
 
 from support import cell, secure
+from support.examples import build_program
 
 WAIT_S = 30
+STORE_ENTRY = """#include <coord/acl.h>
+int main(int argc, char **argv)
+{
+    coord_client *client;
+    coord_session *session;
+    coord_acl_entry entry = {argv[argc - 1], COORD_RIGHT_WRITE};
+    return coord_client_open(NULL, NULL, &client) || coord_session_open(client, NULL, &session) ||
+           coord_acl_set(session, "/shop", &entry, 1, 0, 30000);
+}
+"""
 
 
 class Access(unittest.TestCase):
@@ -49,6 +60,25 @@ class Access(unittest.TestCase):
         log = pathlib.Path(self.server.directory, "audit.log")
         cell.until(lambda: log.is_file() and "read=u255\n" in log.read_text(), WAIT_S, "the audit")
         self.assertIn("denied who=alice op=set_acl path=/", log.read_text())
+
+    def test_a_name_with_an_invisible_character_is_refused(self) -> None:
+        self.cell.ok("acl", "set", "/shop", "alice=read")
+        for name, culprit in (("\ufeffalice", "a byte order mark"), ("al\u200bice", "a zero-width space"),
+                              ("shop/\u00ad*", "a soft hyphen"), ("alice\u00a0", "a no-break space")):
+            for words in ("acl", "set", "/shop", "bob=read", f"{name}=write"), ("quota", "set", "--who", name, "sessions=1"):
+                done = self.cell.ctl(*words)
+                self.assertEqual(done.returncode, 2, done)
+                self.assertIn("contains " + culprit, done.stderr)
+        self.assertEqual(self.cell.json("acl", "ls")["lists"][0]["entries"], [{"who": "alice", "right": "read"}])
+        self.assertEqual(self.cell.json("quota", "ls")["quotas"], [])
+        self.cell.ok("acl", "set", "/shop", "Jos\u00e9\u00a0Luis=read", "\u0e01\u200b\u0e02=read")
+
+    def test_such_a_name_that_is_stored_can_be_removed(self) -> None:
+        (source := self.top / "store.c").write_text(STORE_ENTRY)
+        cell.run([build_program(str(source), str(self.top / "store")), "\ufeffalice"], env=self.cell.environment(), check=True)
+        self.assertEqual(self.cell.json("acl", "ls")["lists"][0]["entries"], [{"who": "\ufeffalice", "right": "write"}])
+        self.assertRegex(self.cell.ctl("acl", "set", "/shop", "alice=write").stderr, "removed .*byte order mark")
+        self.cell.ok(*self.alice, "put", "/shop/stock", "2")
 
     def stopped_holder(self) -> str:
         """The id of a session that holds /shop and does not let go. Alice may force it."""

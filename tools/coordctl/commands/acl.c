@@ -7,6 +7,7 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/typed.h"
 
 static const struct option_row option_if_rev = {
     .name = "if-rev",
@@ -238,6 +239,19 @@ static int replace(struct cell *cell, const struct arguments *a, const coord_acl
     return code;
 }
 
+/* A name that was copied with an invisible character would match nobody. */
+static bool has_clear_names(const coord_acl_entry *entries, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *space, *stray = typed_stray_blank(entries[i].who, &space);
+        if (stray != NULL) {
+            text_message("acl set: the name in entry %zu contains %s; retype it", i + 1, stray);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Without entries this is acl rm. */
 static int acl_set(struct cell *cell, const struct arguments *a)
 {
@@ -245,7 +259,8 @@ static int acl_set(struct cell *cell, const struct arguments *a)
     size_t count = 0;
     while (count + 1 < a->operands_count && parse_entry(a->operands[count + 1], &entries[count]))
         count++;
-    int code = count + 1 < a->operands_count ? EXIT_USAGE : replace(cell, a, entries, count);
+    bool is_valid = count + 1 == a->operands_count && has_clear_names(entries, count);
+    int code = is_valid ? replace(cell, a, entries, count) : EXIT_USAGE;
     while (count > 0)
         free((void *)(uintptr_t)entries[--count].who);
     return code;

@@ -6,6 +6,7 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/typed.h"
 
 static const struct option_row option_who = {
     .name = "who",
@@ -214,8 +215,12 @@ static int change(struct cell *cell, const struct arguments *a, const coord_quot
 static int quota_set(struct cell *cell, const struct arguments *a)
 {
     coord_quota_limit limits[ARGUMENTS_OPERANDS_MAX] = {0};
+    const char *who = option_text(a, &option_who);
+    const char *space, *stray = who != NULL ? typed_stray_blank(who, &space) : NULL;
     uint32_t count = 0, given = 0;
-    for (uint32_t i = option_text(a, &option_who) == NULL; i < a->operands_count; i++) {
+    if (stray != NULL)
+        return text_fail(EXIT_USAGE, "quota set: --who contains %s; retype it", stray);
+    for (uint32_t i = who == NULL; i < a->operands_count; i++) {
         const char *why = parse_limit(a, a->operands[i], &given, &limits[count++]);
         if (why != NULL)
             return text_fail(EXIT_USAGE, "quota set: '%.64s': %s", a->operands[i], why);
