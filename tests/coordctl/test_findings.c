@@ -267,6 +267,18 @@ static void test_findings__the_advised_successor_is_fast_and_keeps_the_leadershi
     expect_remedy("disk-latency:1 disk-latency:2 disk-latency:3", "give it a disk");
 }
 
+static void test_findings__a_clients_expired_certificate_is_only_a_remark(void)
+{
+    static char name[] = "payments";
+    coord_connected_certificate client = {.principal = name, .days = -2, .ends_soon = true};
+    struct findings f = {0};
+    findings_of_client(&f, &client);
+    CU_ASSERT_TRUE_FATAL(f.count == 1 && f.list[0].remark);
+    CU_ASSERT_STRING_EQUAL(f.list[0].cause,
+                           "client payments is connected with a certificate that has expired");
+    findings_release(&f);
+}
+
 static void test_findings__critical_ones_come_first(void)
 {
     now.status.state_bytes = 95;
@@ -347,6 +359,7 @@ int main(int argc, char **argv)
         TEST(test_findings__a_starved_member_is_one_that_waits_longer_than_the_others),
         TEST(test_findings__a_starved_cpu_is_not_blamed_on_the_disk_or_the_network),
         TEST(test_findings__the_advised_successor_is_fast_and_keeps_the_leadership),
+        TEST(test_findings__a_clients_expired_certificate_is_only_a_remark),
         TEST(test_findings__critical_ones_come_first),
         TEST(test_findings__a_backup_is_overdue_after_two_intervals),
         TEST(test_findings__a_large_disk_with_gigabytes_left_is_not_full),
