@@ -189,6 +189,24 @@ static void test_findings__a_distant_leader_is_a_remark_with_a_command(void)
     expect("");
 }
 
+static void test_findings__no_step_down_is_advised_while_most_disks_are_slow(void)
+{
+    for (int slow_count = 1; slow_count <= 2; slow_count++) {
+        struct findings f = {0};
+        bool is_advised = false;
+        set_trips_us(300, 200, 100);
+        now.infos[0].lease_ms = 350;
+        for (int i = 0; i < slow_count; i++)
+            now.infos[i].vitals.sync_us = 3000000;
+        findings_of_status(&f, &now.status, &earlier.status, NOW_MS);
+        for (size_t i = 0; i < f.count; i++)
+            is_advised |= strstr(f.list[i].remedy, "step-down") != NULL;
+        CU_ASSERT_EQUAL(is_advised, slow_count == 1);
+        findings_release(&f);
+    }
+    expect("disk-latency:1 disk-latency:2");
+}
+
 static void set_waits_ms(uint64_t leader, uint64_t second, uint64_t third)
 {
     now.infos[0].cpu_wait_us = 1000 * leader;
@@ -356,6 +374,7 @@ int main(int argc, char **argv)
         TEST(test_findings__the_older_program_is_named_even_if_it_leads),
         TEST(test_findings__a_memory_cell_gets_remedies_that_it_accepts),
         TEST(test_findings__a_distant_leader_is_a_remark_with_a_command),
+        TEST(test_findings__no_step_down_is_advised_while_most_disks_are_slow),
         TEST(test_findings__a_starved_member_is_one_that_waits_longer_than_the_others),
         TEST(test_findings__a_starved_cpu_is_not_blamed_on_the_disk_or_the_network),
         TEST(test_findings__the_advised_successor_is_fast_and_keeps_the_leadership),

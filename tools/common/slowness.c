@@ -89,10 +89,30 @@ static bool is_nearer(const coord_member_info *a, const coord_member_info *b)
            (b->quorum_trip_us == 0 || a->quorum_trip_us < b->quorum_trip_us);
 }
 
+/* True if every majority has a voter whose commits take longer than a lease. The leader then
+ * refuses a step-down. */
+static bool most_disks_are_slow(const coord_status *s)
+{
+    const coord_member_info *leader = roster_find(s->list, s->leader);
+    size_t voters = 0, slow = 0;
+    if (leader == NULL || leader->lease_ms == 0 || s->list->byzantine)
+        return false;
+    for (size_t i = 0; i < s->list->count; i++) {
+        const coord_member_info *m = s->list->members[i];
+        if (m->role != COORD_ROLE_VOTER)
+            continue;
+        voters++;
+        slow += without_cpu(m, m->vitals.sync_us) > (uint64_t)leader->lease_ms * 1000;
+    }
+    return 2 * slow >= voters;
+}
+
 /* The nearest of the followers that could lead well and have at least this priority, or NULL. */
 static const coord_member_info *best_follower(const coord_status *s, uint32_t priority)
 {
     const coord_member_info *best = NULL;
+    if (most_disks_are_slow(s))
+        return NULL;
     for (size_t i = 0; i < s->list->count; i++) {
         const coord_member_info *m = s->list->members[i];
         if (m->id != s->leader && m->role == COORD_ROLE_VOTER && m->ready && m->unfit == NULL &&
