@@ -53,6 +53,11 @@ def _syncs(text: str, ms: int) -> list[Row]:
     return _everywhere(f"syncs of {text}", lambda cast, some: cast.network.set_syncs(some, ms), DISK, "leader follower all")
 
 
+def _uneven_syncs(cast: Cast) -> Sequence[int]:
+    cast.network.set_syncs(SERVERS, SYNC_MS, other_ms=8000, share=0.5)
+    return SERVERS
+
+
 def _starve(cast: Cast, some: Sequence[int]) -> None:
     for server in some:
         cast.starve(server, [(signal.SIGSTOP, 0.95 * PERIOD_S), (signal.SIGCONT, 0.05 * PERIOD_S)])
@@ -77,6 +82,7 @@ HEALTHY = [Row("none", "one site", lambda _: [], set()), Row("none", "three regi
 ROWS = [
     *HEALTHY,
     *_syncs("200 ms", 200), *_syncs("2 s", 2000), *_syncs("10 s", 10000),
+    Row("half of the syncs 8 s", "all", _uneven_syncs, DISK),
     *_everywhere("5 % packet loss", lambda cast, some: cast.network.set_links(some, [*SERVERS, CLIENTS], lost=0.05),
                  NETWORK, ""),
     *_everywhere("5 % of a CPU", _starve, CPU, "leader follower"),

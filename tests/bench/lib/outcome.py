@@ -22,6 +22,11 @@ class Outcome(NamedTuple):
     doctor_is_right: bool
 
 
+def worst(outcomes: Sequence[Outcome]) -> Outcome:
+    """Returns the outcome with the most lost holders. A wrong doctor, elections and the pause break ties."""
+    return max(outcomes, key=lambda o: (o.lost, not o.doctor_is_right, o.elections, o.pause_s))
+
+
 class Writes:
     """The output of a writer. Its last line may be incomplete."""
 

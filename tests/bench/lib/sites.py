@@ -22,7 +22,7 @@ from workloads import ETCD, OURS
 
 SITE_OF = (1, 1, 2, 2, 3)  # by server, from 1
 NETWORK = "192.0.2"
-SITES_MAX, ROUTE, SYNC = 8, struct.Struct("II"), struct.Struct("I")  # as in ../sites
+SITES_MAX, ROUTE, SYNC = 8, struct.Struct("II"), struct.Struct("III")  # as in ../sites
 POLL_S = 0.05
 CATCH_UP_S = 120
 
@@ -80,9 +80,10 @@ class Network:
         self.set_routes(some, others, delay_ms, lost)
         self.set_routes(others, some, delay_ms, lost)
 
-    def set_syncs(self, some: Sequence[int], ms: float) -> None:
+    def set_syncs(self, some: Sequence[int], ms: float, other_ms: float = 0, share: float = 0) -> None:
+        """A `share` of the syncs, drawn at random, takes `other_ms` instead."""
         for site in some:
-            SYNC.pack_into(self.syncs[site], 0, round(1000 * ms))
+            SYNC.pack_into(self.syncs[site], 0, round(1000 * ms), round(1000 * other_ms), round(1e6 * share))
 
     def heal(self, sync_ms: float) -> None:
         self.set_routes(self.sites, self.sites)

@@ -2,8 +2,8 @@
  *
  *     fixed_sync DIALS COMMAND...
  *
- * The file DIALS has that time in microseconds. It uses seccomp, because Go calls the kernel
- * without libc. */
+ * The file DIALS has that time in microseconds. It may name a second time for a share of the syncs,
+ * which are drawn at random. The program uses seccomp, because Go calls the kernel without libc. */
 #define _GNU_SOURCE
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/random.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -19,7 +20,17 @@
 enum { SYNCS_AT_ONCE = 4 };
 
 static int listener;
-static const volatile uint32_t *sync_us;
+static const volatile struct {
+    uint32_t usual_us, other_us, other_ppm;
+} *dials;
+
+static uint32_t draw_sync_us(void)
+{
+    uint32_t number = 0;
+    if (dials->other_ppm != 0 && getrandom(&number, sizeof number, 0) != sizeof number)
+        die("cannot draw a random number");
+    return number % 1000000 < dials->other_ppm ? dials->other_us : dials->usual_us;
+}
 
 static void *answer_syncs(void *unused)
 {
@@ -28,7 +39,7 @@ static void *answer_syncs(void *unused)
         struct seccomp_notif call = {0};
         if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0)
             continue;
-        (void)usleep(*sync_us);
+        (void)usleep(draw_sync_us());
         (void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND,
                     &(struct seccomp_notif_resp){.id = call.id});
     }
@@ -54,7 +65,7 @@ int main(int argc, char **argv)
 {
     if (argc < 3)
         die("usage: fixed_sync DIALS COMMAND...");
-    sync_us = dials_map(argv[1], sizeof *sync_us);
+    dials = dials_map(argv[1], sizeof *dials);
     listener = intercept_syncs();
     pid_t command = getpid(), child = listener < 0 ? -1 : fork();
     if (child < 0)
