@@ -166,7 +166,8 @@ void leader_begin(struct paxos *p, struct paxos_effects *out)
     l->next_slot = chosen + 1;
     l->last_slot = UINT64_MAX;
     l->began_ns = p->now_ns;
-    l->stall = (struct stall){.chosen_ns = p->now_ns, .excused_ns = LEADER_LONG_AGO_NS};
+    l->stall = (struct stall){
+        .chosen_ns = p->now_ns, .excused_ns = LEADER_LONG_AGO_NS, .hung_ns = LEADER_LONG_AGO_NS};
     p->election.happy_until_ns = p->now_ns + lease_ns(p);
     p->election.patience = 0;
     p->election.rival_ns = p->distances.leader_ns = 0;

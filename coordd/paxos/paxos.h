@@ -263,6 +263,11 @@ const char *paxos_why_no_heir(const struct paxos *p, uint32_t member);
 /* Of a leader: its own disk hangs, and it needs an entry to see whether the others' do (stall.h).
  */
 bool paxos_wants_trial(const struct paxos *p);
+/* At a leader: true if every quorum has a member whose disk is slow, or had one that hung within
+ * STALL_SLOW_MS (stall.h, ST4). The leader knows only how long past writes took. */
+bool paxos_election_would_wait(const struct paxos *p);
+/* At a leader: true if the disks of a majority have hung within STALL_STAY_MS (ST3). */
+bool paxos_stays_after_stall(const struct paxos *p);
 /* Of a leader: its own disk has been full for a while, and another should lead. */
 bool paxos_should_yield(const struct paxos *p);
 /* It does. */

@@ -66,6 +66,24 @@ bool stall_is_slow(const struct paxos *p, uint32_t place)
 
 /* ---- judging ---- */
 
+static bool answers(const struct paxos *p, const struct leader_peer *peer)
+{
+    return p->now_ns - peer->answered_ns <= lease_ns(p) * LEADER_DEAF_LEASES;
+}
+
+/* True if every quorum has a member that reports a hung disk. The members' own reports count here,
+ * because a leader that was short of CPU time finds all its followers overdue. */
+static bool most_disks_hang(const struct paxos *p)
+{
+    uint32_t hung = (uint32_t)(paxos_fitness(p, p->now_ns) == FITNESS_DISK_HUNG)
+                    << p->membership.self;
+
+    for (uint32_t i = 0; i < p->membership.places; i++)
+        if (p->leader.peers[i].fitness == FITNESS_DISK_HUNG && answers(p, &p->leader.peers[i]))
+            hung |= 1u << i;
+    return hung != 0 && !quorum_accepted(&p->membership.quorums, ~hung);
+}
+
 /* Could a quorum get on under another leader? A follower that answers counts if it is not slow, and
  * has stored something since `stored_ns`. A silent one counts if it is cut off from this leader,
  * but not from a follower that answers. One that is linked and silent may be storing its promise.
@@ -79,8 +97,7 @@ static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct leader_peer *peer = &p->leader.peers[i];
 
-        if (i == p->membership.self ||
-            p->now_ns - peer->answered_ns > lease_ns(p) * LEADER_DEAF_LEASES)
+        if (i == p->membership.self || !answers(p, peer))
             continue;
         answering |= 1u << i;
         linked |= ~peer->unlinked;
@@ -90,10 +107,26 @@ static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
     return quorum_accepted(&p->membership.quorums, able | (linked & ~answering & ~p->up_mask));
 }
 
+bool paxos_election_would_wait(const struct paxos *p)
+{
+    return p->now_ns - p->leader.stall.hung_ns < ms_to_ns(STALL_SLOW_MS) ||
+           !another_would_do_better(p, LEADER_LONG_AGO_NS);
+}
+
+static int64_t stays_until_ns(const struct paxos *p)
+{
+    return p->leader.stall.hung_ns + ms_to_ns(STALL_STAY_MS);
+}
+
+bool paxos_stays_after_stall(const struct paxos *p)
+{
+    return p->now_ns < stays_until_ns(p);
+}
+
 /* After a stall of all disks, the leader's own gets the full time to return. */
 static int64_t own_disk_silent_since_ns(const struct paxos *p)
 {
-    return ns_max(p->disk_ns, p->leader.stall.excused_ns);
+    return ns_max(ns_max(p->disk_ns, p->leader.stall.excused_ns), stays_until_ns(p));
 }
 
 /* What the followers stored earlier says nothing: their disks may have slowed down with this one.
@@ -124,6 +157,8 @@ bool stall_tick(struct paxos *p)
     struct stall *stall = &p->leader.stall;
     int64_t most_ns = lease_ns(p) * LEADER_STALL_LEASES;
 
+    if (most_disks_hang(p))
+        stall->hung_ns = p->now_ns;
     if (is_idle(p))
         stall_on_progress(p);
     else if (p->now_ns - stall->chosen_ns > lease_ns(p) &&

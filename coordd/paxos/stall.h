@@ -8,7 +8,12 @@
  *   ST1  a leader that a quorum answers keeps its term and its lease while every quorum has a
  *        member whose disk is slow, or that nobody reaches.
  *   ST2  a leader whose disk has been silent for LEADER_STALL_LEASES steps down if a quorum of the
- *        others stores its entries within a lease. */
+ *        others stores its entries within a lease. ST3 is the exception.
+ *   ST3  for STALL_STAY_MS after the disks of a majority have hung, the leader does not step down
+ *        because of its own disk. Storage in trouble is uneven: it can be quick for a few writes,
+ *        and slow again in the election.
+ *   ST4  neither a StepDown request nor a priority begins a hand-over while every quorum has a
+ *        member whose disk is slow. */
 #ifndef COORD_PAXOS_STALL_H
 #define COORD_PAXOS_STALL_H
 
@@ -18,6 +23,7 @@
 /* One slow write counts until the next, or for so long. The second time is for a follower that
  * lags. It ends too, because only another leader may be able to bring that follower up to date. */
 enum { STALL_SLOW_MS = 10 * 1000, STALL_LAGGING_MS = 30 * 1000 };
+enum { STALL_STAY_MS = 60 * 1000 }; /* ST3 */
 
 struct stall_peer {
     int64_t owed_ns;   /* since then it has had entries, and stored none; NEVER_NS: it has none */
@@ -28,6 +34,7 @@ struct stall_peer {
 struct stall {
     int64_t chosen_ns;  /* when something was last chosen, or nothing was outstanding */
     int64_t excused_ns; /* when the leader last waited for disks that every quorum needs */
+    int64_t hung_ns;    /* when every quorum last had a member that reported a hung disk */
 };
 
 struct paxos;

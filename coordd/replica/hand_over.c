@@ -1,6 +1,7 @@
 /* hand_over.c - passes leadership on: by request, by priority, because the disk is full, or
  * for a change of voters.
  *
+ * timed      by request or priority only: an entry is chosen, and shows that the disks are quick
  * asked      nothing new is taken but KeepAlives; what is under way gets chosen
  * last entry HandOver: what is left of each lease and delay
  * applied    the lease ends, and then the others are told, with the successor;
@@ -23,6 +24,7 @@ static void begin_by_itself(struct replica *r)
 
 void hand_over_tick(struct replica *r)
 {
+    service_decide_step_down(&r->service);
     if (!r->service.handing_over && paxos_should_yield(r->paxos) && r->service.leading &&
         paxos_in_contact(r->paxos, r->service.now_ns))
         begin_by_itself(r);

@@ -283,7 +283,14 @@ static void prefer_leader(struct replica *r, const struct member_survey *s)
     if (preferred != a->preferred)
         a->prefer_after_ns = ns_max(a->prefer_after_ns, r->now_ns + ms_to_ns(PREFER_STEADY_MS));
     a->preferred = preferred;
-    if (preferred == 0 || r->now_ns < a->prefer_after_ns)
+    if (preferred == 0 || r->now_ns < a->prefer_after_ns || paxos_election_would_wait(r->paxos) ||
+        paxos_stays_after_stall(r->paxos)) {
+        a->prefer_slot = 0;
+        return;
+    }
+    if (a->prefer_slot == 0)
+        a->prefer_slot = service_time_disks(&r->service);
+    if (paxos_applied(r->paxos) < a->prefer_slot)
         return;
     a->prefer_after_ns = r->now_ns + ms_to_ns(PREFER_EVERY_MS);
     member_conclude(&a->edit, ERR_OK, "member %u has a higher priority and takes over as leader",
@@ -327,7 +334,7 @@ void member_admin_begin_leading(struct replica *r)
     a->phase = ADMIN_IDLE;
     a->due_ns = r->config.level >= LEVEL_MEMBERS ? 0 : NEVER_NS;
     a->leading_since_ns = r->now_ns;
-    a->trial_slot = 0;
+    a->trial_slot = a->prefer_slot = 0;
     a->preferred = 0;
     a->warned = false;
 }

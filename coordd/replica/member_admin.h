@@ -32,6 +32,7 @@ struct member_admin {
     int64_t catch_up_until_ns; /* for the new voters to store the HandOver entry; 0: not begun */
     uint32_t preferred;        /* the member that should lead instead, or 0 */
     int64_t prefer_after_ns;   /* no hand-over by priority before this */
+    uint64_t prefer_slot;      /* that hand-over waits for this slot of service_time_disks, or 0 */
     uint64_t trial_slot;       /* the empty batch that tests the disks before a raise, or 0 */
     int64_t trial_since_ns;
     bool displaced;         /* the listed address may not reach this process */

@@ -160,6 +160,13 @@ struct service {
     bool lease_wanted;         /* since the last step that ended under the lease */
     bool lease_awaited;        /* likewise, but the next heartbeat is soon enough */
 
+    /* A StepDown request that waits for a slot of service_time_disks. */
+    struct pending_step_down {
+        uint64_t stream; /* 0: there is no such request */
+        uint64_t slot;
+        uint32_t successor;
+    } step_down;
+
     struct keep_timer keeps;
     const int64_t *wall_ms; /* borrowed from the replica: the Unix time of the step */
 
@@ -233,6 +240,11 @@ static inline void service_want_lease(struct service *sv)
 bool service_take_lease_round(struct service *sv);
 /* Serves the deferred requests that are ready, and sends progress marks. */
 void service_answer_due(struct service *sv, struct service_health health);
+/* Returns a slot that is not chosen yet, and queues an empty batch if there is none. When that slot
+ * is applied, paxos_election_would_wait describes the present disks, even in an idle cell. */
+uint64_t service_time_disks(struct service *sv);
+/* Refuses the pending StepDown request, begins its hand-over, or lets it wait for its slot. */
+void service_decide_step_down(struct service *sv);
 /* Stops taking requests. `successor` 0: any member; `stream` 0: no client asked. */
 void service_begin_hand_over(struct service *sv, uint32_t successor, uint64_t stream);
 /* During a hand-over: queues the HandOver entry once all earlier commands are chosen. */

@@ -13,6 +13,13 @@ uint64_t service_reserve_slot(struct service *sv)
     return requests_last_slot(sv);
 }
 
+uint64_t service_time_disks(struct service *sv)
+{
+    bool is_idle = batch_queue_first(&sv->queue) == NULL && status_outstanding(sv) == 0;
+
+    return is_idle ? service_reserve_slot(sv) : requests_last_slot(sv);
+}
+
 bool service_batch_waits(const struct service *sv)
 {
     return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;

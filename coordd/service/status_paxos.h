@@ -53,6 +53,11 @@ static inline const char *status_why_no_heir(const struct service *sv, uint32_t 
     return paxos_why_no_heir(sv->paxos, member);
 }
 
+static inline bool status_election_would_wait(const struct service *sv)
+{
+    return paxos_election_would_wait(sv->paxos);
+}
+
 static inline bool status_established(const struct service *sv)
 {
     return paxos_established(sv->paxos);

@@ -25,6 +25,28 @@ static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t h
     return true;
 }
 
+/* Answers the request and returns true if no member can take over, or `heir` cannot (0: any). */
+static bool refuses(struct service *sv, struct client_stream *s, uint32_t heir)
+{
+    if (!status_in_contact(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
+        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
+                              "no other member can take over the leadership");
+        return true;
+    }
+    return heir != 0 && refuses_heir(sv, s, heir);
+}
+
+/* The library of every release passes a reason on to its caller only if it begins with "to:". */
+static bool refuses_for_disks(struct service *sv, struct client_stream *s)
+{
+    if (!status_election_would_wait(sv))
+        return false;
+    streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
+                          "to: no member can take over: the election would wait for slow or full "
+                          "disks, and holders could lose their locks");
+    return true;
+}
+
 void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V1__StepDown *asked)
 {
     if (access_denies(sv, s, 0, "step_down", "/", ACL_NAMED_ADMIN))
@@ -44,15 +66,29 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "to: is not a voter, so it cannot lead");
         return;
     }
-    if (!status_in_contact(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
-        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
-                              "no other member can take over the leadership");
+    if (sv->step_down.stream != 0) /* as during a hand-over: the client asks again */
+        streams_redirect(sv, s);
+    else if (!refuses(sv, s, asked->to))
+        sv->step_down = (struct pending_step_down){
+            .stream = s->id, .slot = service_time_disks(sv), .successor = asked->to};
+}
+
+/* A hand-over cannot be taken back, so the disks are timed before it begins (stall.h, ST4). */
+void service_decide_step_down(struct service *sv)
+{
+    struct pending_step_down *asked = &sv->step_down;
+    struct client_stream *s;
+
+    if (asked->stream == 0 || sv->handing_over)
         return;
+    s = streams_find(sv, asked->stream);
+    if (s != NULL && !refuses(sv, s, asked->successor) && !refuses_for_disks(sv, s)) {
+        if (status_applied(sv) < asked->slot)
+            return;
+        audit_step_down(sv, s->principal, asked->successor);
+        service_begin_hand_over(sv, asked->successor, s->id);
     }
-    if (asked->to != 0 && refuses_heir(sv, s, asked->to))
-        return;
-    audit_step_down(sv, s->principal, asked->to);
-    service_begin_hand_over(sv, asked->to, s->id);
+    asked->stream = 0;
 }
 
 void service_begin_hand_over(struct service *sv, uint32_t successor, uint64_t stream)
@@ -156,5 +192,5 @@ void step_down_applied(struct service *sv, uint64_t slot)
 void step_down_drop(struct service *sv)
 {
     sv->handing_over = sv->hand_over_due = false;
-    sv->hand_over_slot = sv->hand_over_stream = 0;
+    sv->hand_over_slot = sv->hand_over_stream = sv->step_down.stream = 0;
 }

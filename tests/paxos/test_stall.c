@@ -174,13 +174,53 @@ static void test_stall__when_disks_return_one_by_one_the_leader_gets_its_full_ti
             CU_ASSERT_TRUE(stays(2 * STALL_MS));
         }
         hang(3);
-        CU_ASSERT_TRUE(stays(STALL_MS - SOON_MS));
+        CU_ASSERT_TRUE(stays(STALL_STAY_MS + STALL_MS - SOON_MS));
         if (returns) {
             hang(0);
             CU_ASSERT_TRUE(stays(2 * STALL_MS));
         } else {
             CU_ASSERT_TRUE(successor_within(2 * SOON_MS) > 1);
         }
+        cluster_free(c);
+    }
+}
+
+/* The followers store a few writes quickly, and then all disks are slow again. */
+static void test_stall__it_stays_through_quick_writes_among_slow_ones(void)
+{
+    found(5);
+    for (int round = 0; round < 3; round++) {
+        hang(ALL);
+        give_work(false);
+        CU_ASSERT_TRUE(stays(STALL_MS));
+        hang(LEADER);
+        for (int write = 0; write < 4; write++) {
+            CU_ASSERT_TRUE(stays(STALL_MS));
+            CU_ASSERT_TRUE_FATAL(cluster_propose(c, old, "b"));
+        }
+    }
+    cluster_free(c);
+}
+
+static void test_stall__a_short_or_old_stall_or_one_of_a_minority_keeps_no_leader(void)
+{
+    static const struct {
+        uint32_t mask;
+        int hang_ms, calm_ms;
+    } earlier[] = {{ALL, 2 * LEASE_MS, 0}, {ALL, SYNC_MS, STALL_STAY_MS}, {6, SYNC_MS, 0}};
+
+    for (size_t i = 0; i < sizeof earlier / sizeof earlier[0]; i++) {
+        found(5);
+        hang(earlier[i].mask);
+        give_work(false);
+        cluster_run(c, earlier[i].hang_ms);
+        hang(0);
+        cluster_run(c, earlier[i].calm_ms + SOON_MS);
+        give_work(false);
+        cluster_run(c, SOON_MS);
+        hang(LEADER);
+        give_work(false);
+        CU_ASSERT_NOT_EQUAL(successor_within(STALL_MS + SOON_MS), 0);
         cluster_free(c);
     }
 }
@@ -277,6 +317,8 @@ int main(int argc, char **argv)
         TEST(test_stall__a_member_that_refuses_entries_has_no_slow_disk),
         TEST(test_stall__it_stays_while_slow_syncs_end_at_different_times),
         TEST(test_stall__when_disks_return_one_by_one_the_leader_gets_its_full_time),
+        TEST(test_stall__it_stays_through_quick_writes_among_slow_ones),
+        TEST(test_stall__a_short_or_old_stall_or_one_of_a_minority_keeps_no_leader),
         TEST(test_stall__a_dead_member_would_not_do_better_but_one_that_others_reach_would),
         TEST(test_stall__a_member_whose_disk_hangs_is_no_heir),
         TEST(test_stall__the_heir_is_a_member_whose_last_write_was_quick),

@@ -123,6 +123,8 @@ void cell_change(struct cell *c, const struct cell_session *s, uint64_t *seq, in
 /* Asks who leads to hand over to this one; and the same, until it serves. */
 void cell_ask_hand_over(struct cell *c, int from, int to);
 void cell_hand_over(struct cell *c, int from, int to);
+/* Begins a hand-over at once, as if the leader had just found the disks quick. */
+void cell_begin_hand_over(struct cell *c, int from, int to);
 
 bool cell_same_state(const struct cell *c, int i, int k);
 /* Lets things settle; then all have the same state. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/replica/inner.h"
 #include "libcoord/base/check.h"
 #include "tests/replica/message.h"
 
@@ -252,6 +253,12 @@ void cell_ask_hand_over(struct cell *c, int from, int to)
     m.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_STEP_DOWN;
     m.step_down = &step_down;
     cell_send(c, stream, &m.base);
+}
+
+void cell_begin_hand_over(struct cell *c, int from, int to)
+{
+    service_begin_hand_over(&c->members[from].replica->service, (uint32_t)to + 1, 0);
+    cell_step(c, from, &(struct replica_event){.kind = REPLICA_EVENT_TIME});
 }
 
 void cell_hand_over(struct cell *c, int from, int to)

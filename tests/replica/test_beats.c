@@ -127,7 +127,7 @@ static void test_beats__who_hands_over_answers_none(void)
 
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = i != leader; /* so that it takes a while */
-    cell_ask_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
+    cell_begin_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
     CU_ASSERT_EQUAL(beat(c, &s, &s), NO_ANSWER);
     CU_ASSERT_EQUAL(cell_leader(c), leader);
     cell_free(c);

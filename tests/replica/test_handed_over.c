@@ -162,7 +162,7 @@ static int hand_over_slowly(void (*ask)(struct cell *c, int leader, struct cell_
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = i != leader;
     (void)cell_put(c, leader, "/slow", "");
-    cell_ask_hand_over(c, leader, next);
+    cell_begin_hand_over(c, leader, next);
     for (int ms = 0; ms < SLOW_MS; ms += BEAT_MS) {
         ask(c, leader, &s);
         cell_run(c, BEAT_MS);
@@ -217,7 +217,7 @@ static void test_handed_over__an_overdue_lease_does_not_make_the_leader_spin(voi
     (void)cell_session(c, leader, 1);
     for (int i = 0; i < CELL_MEMBERS; i++)
         c->members[i].disk_stuck = i != leader;
-    cell_ask_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
+    cell_begin_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
     cell_run(c, SLOW_MS);
     CU_ASSERT_EQUAL(cell_leader(c), leader);
     CU_ASSERT(c->members[leader].wake_at_ns > c->now_ns);

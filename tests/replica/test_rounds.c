@@ -115,7 +115,7 @@ static void test_rounds__who_hands_over_renews_nothing_that_waited_for_a_round(v
     beats = &c->streams[c->last_stream];
     CU_ASSERT_EQUAL(cell_attach(c, leader, &s), -1);
     attached = &c->streams[c->last_stream];
-    cell_ask_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
+    cell_begin_hand_over(c, leader, (leader + 1) % CELL_MEMBERS);
     stick_others(c, leader, true); /* the rounds are answered, the entry is not chosen */
     c->members[leader].cut = false;
     cell_run(c, ROUND_MS);

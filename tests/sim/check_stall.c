@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "coordd/paxos/paxos.h"
+#include "coordd/paxos/stall.h"
 #include "tests/sim/sim.h"
 
 enum {
@@ -87,6 +88,33 @@ static bool is_majority(const struct sim *s, uint32_t ids)
     return 2 * mask_count(ids & voters) > mask_count(voters);
 }
 
+/* True if so many members have reported hung disks that ST3 may keep the leader. */
+static bool may_stay(const struct sim *s)
+{
+    uint32_t unharmed = UINT32_MAX;
+
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        const struct server *other = &s->servers[i];
+        if (other->hung_ns != 0 && s->now_ns - other->hung_ns < ms_to_ns(STALL_STAY_MS + SETTLE_MS))
+            unharmed &= ~(1u << other->id);
+    }
+    return !is_majority(s, unharmed);
+}
+
+/* True if most disks have hung for so long that the leader must know it. */
+static bool must_stay(const struct sim *s)
+{
+    int64_t known_ns = s->now_ns - ms_to_ns(FITNESS_DISK_MS) - NOTICE_LEASES * lease_ns(&s->swarm);
+    uint32_t moving = UINT32_MAX;
+
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        const struct server *other = &s->servers[i];
+        if (other->disk.committing > 0 && other->disk_spoke_ns < known_ns)
+            moving &= ~(1u << other->id);
+    }
+    return !is_majority(s, moving);
+}
+
 void check_stall(struct sim *s, const struct server *n)
 {
     int64_t most_ns =
@@ -96,8 +124,11 @@ void check_stall(struct sim *s, const struct server *n)
 
     if (!n->view.serving) {
         s->servers[n->index].unjudged_ns = s->now_ns;
+        s->servers[n->index].stays_ns = 0;
         return;
     }
+    if (must_stay(s))
+        s->servers[n->index].stays_ns = s->now_ns + ms_to_ns(STALL_STAY_MS - SETTLE_MS);
     for (uint32_t i = 0; i < s->servers_count; i++) {
         struct server *other = &s->servers[i];
         if (!is_judged || other == n || !is_sound(s, n, other))
@@ -105,31 +136,50 @@ void check_stall(struct sim *s, const struct server *n)
         sound |= (uint32_t)(s->now_ns - ns_max(other->troubled_ns, n->unjudged_ns) > most_ns)
                  << other->id;
     }
-    if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns && is_majority(s, sound))
+    if (n->disk.committing > 0 && s->now_ns - n->disk_spoke_ns > most_ns && is_majority(s, sound) &&
+        !may_stay(s))
         journal_fail(&s->journal, VERDICT_LIVENESS,
                      "member %" PRIu32 " leads, but its log has not moved for %" PRId64
                      " ms, and a majority is sound (ST2)",
                      n->id, (s->now_ns - n->disk_spoke_ns) / NS_PER_MS);
 }
 
-void check_stays(struct sim *s, const struct server *n)
+/* Returns the mask of ids without those whose every sync has been slow for some leases. */
+static uint32_t quick_disks(const struct sim *s)
 {
     int64_t known_ns = s->now_ns - NOTICE_LEASES * lease_ns(&s->swarm);
-    uint32_t quick = 0;
+    uint32_t quick = UINT32_MAX;
 
+    for (uint32_t i = 0; s->swarm.quick_sync_ppm == 0 && i < s->servers_count; i++) {
+        const struct server *other = &s->servers[i];
+        if (other->slow_syncs.since_ns < known_ns && s->now_ns < other->slow_syncs.until_ns)
+            quick &= ~(1u << other->id);
+    }
+    return quick;
+}
+
+void check_hand_over(struct sim *s, const struct server *n)
+{
+    if (s->swarm.slow_syncs_every_ms != 0 && !is_majority(s, quick_disks(s)))
+        journal_fail(&s->journal, VERDICT_LIVENESS,
+                     "member %" PRIu32 " hands over, but most disks are slow (ST4)", n->id);
+}
+
+void check_stays(struct sim *s, const struct server *n)
+{
     if (s->swarm.slow_syncs_every_ms == 0)
         return;
     for (uint32_t i = 0; i < s->servers_count; i++) {
-        const struct server *other = &s->servers[i];
-        bool is_slow =
-            other->slow_syncs.since_ns < known_ns && s->now_ns < other->slow_syncs.until_ns;
         /* An election began before this stall, and has only now got through. Its start was judged
          * when the leader lost its grants. */
-        if (other->disk.durable.promised > n->view.ballot)
+        if (s->servers[i].disk.durable.promised > n->view.ballot)
             return;
-        quick |= (uint32_t)(other != n && !is_slow) << other->id;
     }
-    if (!is_majority(s, quick))
+    if (s->now_ns < n->stays_ns)
+        journal_fail(&s->journal, VERDICT_LIVENESS,
+                     "member %" PRIu32 " has stopped leading soon after most disks hung (ST3)",
+                     n->id);
+    else if (!is_majority(s, quick_disks(s) & ~(1u << n->id)))
         journal_fail(&s->journal, VERDICT_LIVENESS,
                      "member %" PRIu32 " has stopped leading, but no other would do better (ST1)",
                      n->id);

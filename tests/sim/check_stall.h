@@ -1,4 +1,4 @@
-/* check_stall.h - the leader stays if no other would do better, and only then (C25, C26).
+/* check_stall.h - the leader stays if no other would do better, and only then (C25 to C27).
  *
  * The checks look at the simulated disks and links, and not at what the leader thinks of them. */
 #ifndef TESTS_SIM_CHECK_STALL_H
@@ -9,8 +9,11 @@ struct server;
 
 /* At each tick: a leader whose log stands still does not lead on beside a sound majority. */
 void check_stall(struct sim *s, const struct server *n);
-/* It has stopped serving. If only disks are slow, a majority of the others' must not be. */
+/* `n` has stopped serving without a hand-over. If only disks are slow, a majority of the others'
+ * must not be, and most disks must not have hung within the last minute. */
 void check_stays(struct sim *s, const struct server *n);
+/* `n` has begun a hand-over. If only disks are slow, those of a majority must not be. */
+void check_hand_over(struct sim *s, const struct server *n);
 /* Another leads now. Where nothing is wrong, that does not go on and on. */
 void check_successor(struct sim *s);
 

@@ -5,6 +5,7 @@
 
 #include "coordd/paxos/core.h"
 #include "coordd/replica/inner.h"
+#include "tests/sim/check_stall.h"
 #include "tests/sim/inside.h"
 #include "tests/sim/sim.h"
 
@@ -98,6 +99,7 @@ struct step_before check_step_before(const struct server *n)
                                 .next_slot = paxos_next_slot(r->paxos),
                                 .begins_term = r->service.term == TERM_BEGINS,
                                 .leads = r->service.leading,
+                                .hands_over = r->service.handing_over,
                                 .handed_over = inside_handed_over_timers(&r->service)};
 }
 
@@ -113,4 +115,6 @@ void check_step(struct server *n, const struct step_before *before)
     check_term_begins(n, r, before);
     check_slots_are_batches(n, r, before);
     check_handed_over(n, &r->service, before);
+    if (r->service.handing_over && !before->hands_over)
+        check_hand_over(n->sim, n);
 }

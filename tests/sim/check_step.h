@@ -13,7 +13,7 @@ struct server;
 /* What a server was like before the step. */
 struct step_before {
     uint64_t applied, ballot, next_slot;
-    bool begins_term, leads;
+    bool begins_term, leads, hands_over;
     uint64_t handed_over; /* inside_handed_over_timers */
 };
 

@@ -294,7 +294,10 @@ static void look(struct server *n)
         s->journal.counts[COUNT_LEADER_CHANGES]++;
         check_successor(s);
     }
-    if (n->was_serving && !n->view.serving)
+    if (paxos_fitness(replica_paxos(n->replica), clock_local(&n->clock, s->now_ns)) ==
+        FITNESS_DISK_HUNG)
+        n->hung_ns = s->now_ns;
+    if (n->was_serving && !n->view.serving && !n->was_handing_over)
         check_stays(s, n);
     n->was_serving = n->view.serving;
 }
@@ -307,6 +310,7 @@ static void step_paxos(struct server *n, const struct replica_event *event)
     struct step_before before = check_step_before(n);
     replica_step(n->replica, event, &n->effects);
     check_step(n, &before);
+    n->was_handing_over = before.hands_over;
     check_reliance_on(n);
     check_lease_released(n, ballot);
     check_timers(&n->timers, n->replica, event, &n->sim->journal);

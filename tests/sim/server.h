@@ -86,6 +86,9 @@ struct server {
     int64_t disk_spoke_ns; /* when its log last said something, or was owed nothing */
     int64_t troubled_ns;   /* when it last was no sound follower of the leader (check_stall.c) */
     int64_t unjudged_ns;   /* when it last did not serve, so that nobody judged its followers */
+    int64_t hung_ns;       /* when it last took its own disk for hung; 0: never */
+    int64_t stays_ns;      /* until then it must go on leading (ST3) */
+    bool was_handing_over; /* before its last step */
     struct {
         int64_t since_ns, until_ns, each_ns; /* of its log */
     } slow_syncs;

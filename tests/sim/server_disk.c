@@ -11,7 +11,8 @@ static int64_t commit_ns(struct server *n)
     uint64_t spread_us = (uint64_t)w->commit_spread_us + n->slow_log_us;
     int64_t delay =
         NS_PER_US * (int64_t)(w->commit_us + prng_below(&n->sim->disk_random, spread_us + 1));
-    if (n->sim->now_ns < n->slow_syncs.until_ns)
+    if (n->sim->now_ns < n->slow_syncs.until_ns &&
+        (w->quick_sync_ppm == 0 || !prng_chance(&n->sim->disk_random, w->quick_sync_ppm, PPM)))
         delay += n->slow_syncs.each_ns;
     return ns_max(delay, n->stalled_until_ns[SERVER_LOG] - n->sim->now_ns);
 }

@@ -62,6 +62,7 @@ struct swarm {
     uint32_t commit_us, commit_spread_us, stall_every_ms, stall_ms, full_every_ms, full_ms;
     uint32_t slow_syncs_every_ms,
         slow_sync_ms;                        /* of many disks; servers have no other fault then */
+    uint32_t quick_sync_ppm;                 /* of the syncs of such a disk: they are not slow */
     uint32_t full_all_ppm;                   /* of these: all disks at once */
     uint32_t reserve_commits;                /* that a full disk still takes; 0: none */
     uint32_t scarce_ppm;                     /* of them: it will be full, and takes all so far */

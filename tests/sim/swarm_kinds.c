@@ -269,7 +269,8 @@ void swarm_old_age(struct swarm *s, struct prng *p)
 }
 
 /* Syncs take from 1.5 leases to 10 s. The servers have no other fault, so only the disks can be
- * the reason for a change of leader. */
+ * the reason for a change of leader, unless a client asks for one. In some runs the disks are
+ * uneven: each sync is slow or quick at random. */
 void swarm_slow_storage(struct swarm *s, struct prng *p)
 {
     s->lease_ms = often(p, 70) ? 350 : between(p, 350, 1000);
@@ -286,6 +287,10 @@ void swarm_slow_storage(struct swarm *s, struct prng *p)
     s->commit_spread_us = spread(p, 20, 10000);
     if (often(p, 30)) /* the cell is often idle */
         s->think_ms = between(p, 100, 300);
+    if (often(p, 40))
+        s->quick_sync_ppm = between(p, 300000, 900000);
+    else
+        s->weight_step_down = maybe(p, 40, 1, 10);
 }
 
 /* Servers are far apart, and their lease is at least three round trips, as the manual asks. Some

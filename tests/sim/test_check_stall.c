@@ -81,6 +81,39 @@ static void test_stall__a_leader_that_leaves_to_slow_followers_is_found(void)
     }
 }
 
+static void test_stall__a_leader_may_stay_after_most_disks_have_hung(void)
+{
+    leads(1000);
+    leader->hung_ns = sim.now_ns;
+    CU_ASSERT_TRUE(fails(check_stall));
+    leads(1000);
+    leader->hung_ns = follower->hung_ns = sim.now_ns;
+    CU_ASSERT_FALSE(fails(check_stall));
+}
+
+static void test_stall__a_leader_that_leaves_soon_after_most_disks_hung_is_found(void)
+{
+    for (uint32_t hung_ms = 1000; hung_ms <= 2000; hung_ms += 1000) {
+        leads(hung_ms);
+        sim.swarm.slow_syncs_every_ms = 1000;
+        follower->disk.committing = 1;
+        follower->disk_spoke_ns = leader->disk_spoke_ns;
+        check_stall(&sim, leader);
+        CU_ASSERT_EQUAL(fails(check_stays), hung_ms == 2000);
+    }
+}
+
+static void test_stall__a_hand_over_among_slow_disks_is_found(void)
+{
+    for (int slow_count = 1; slow_count <= 2; slow_count++) {
+        leads(1000);
+        sim.swarm.slow_syncs_every_ms = 1000;
+        for (int i = 0; i < slow_count; i++)
+            sim.servers[i].slow_syncs.until_ns = NEVER_NS;
+        CU_ASSERT_EQUAL(fails(check_hand_over), slow_count == 2);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -88,6 +121,9 @@ int main(int argc, char **argv)
         TEST(test_stall__one_that_does_not_lead_or_write_or_run_is_not),
         TEST(test_stall__nor_is_one_whose_followers_are_or_just_were_no_better),
         TEST(test_stall__a_leader_that_leaves_to_slow_followers_is_found),
+        TEST(test_stall__a_leader_may_stay_after_most_disks_have_hung),
+        TEST(test_stall__a_leader_that_leaves_soon_after_most_disks_hung_is_found),
+        TEST(test_stall__a_hand_over_among_slow_disks_is_found),
     };
     return run_suite("sim_check_stall", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

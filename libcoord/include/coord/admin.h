@@ -328,7 +328,8 @@ COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, 
  * lost; calls may be delayed briefly. A lost answer does not depose the successor. COORD_OK means
  * that @to led already, or that another member leads now; that may be a third one
  * (coord_status_get). Returns COORD_ERR_UNAVAILABLE if the leader stays: @to is down or has not
- * caught up, or the leader was elected again (with @to 0, three times).
+ * caught up, the disks of a majority are slow, or the leader was elected again (with @to 0, three
+ * times).
  * Returns COORD_ERR_MAYBE_APPLIED if the leader was asked and the outcome is unknown. */
 COORD_API COORD_MUST_USE coord_error coord_step_down(coord_client *client, uint32_t to,
                                                      int64_t deadline_ms);

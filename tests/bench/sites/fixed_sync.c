@@ -22,7 +22,7 @@ enum { SYNCS_AT_ONCE = 4 };
 static int listener;
 static const volatile struct {
     uint32_t usual_us, other_us, other_ppm;
-} *dials;
+} * dials;
 
 static uint32_t draw_sync_us(void)
 {

@@ -49,6 +49,17 @@ class SlowDisks(unittest.TestCase):
         self.cell.wait_ready()
         self.assertTrue(all(self.cell.lock(f"/job{number}") for number in range(HOLDERS)))
 
+    def test_step_down_is_refused_while_all_disks_are_slow(self):
+        old = self.cell.leader()
+        for server in self.cell.servers:
+            self.fault(server).write_text("crawl")
+        for options in [], ["--to", str(old.id % len(self.cell.servers) + 1)]:
+            done = self.cell.ctl("step-down", *options)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertRegex(done.stderr, "step-down: --to: .* slow" if options else "step-down: no member can take over: .* slow")
+        self.assertIs(self.cell.leader(), old)
+        self.assertTrue(self.all_hold())
+
     def test_a_leader_whose_disk_alone_is_slow_is_replaced(self):
         old = self.cell.leader()
         self.fault(old).write_text("hang")

@@ -89,8 +89,12 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = hand_over(cell, a, &before, &now);
-    if (error == COORD_ERR_UNAVAILABLE && (detail_cause() & CAUSE_SUCCESSOR) != 0)
+    bool has_no_successor =
+        error == COORD_ERR_UNAVAILABLE && (detail_cause() & CAUSE_SUCCESSOR) != 0;
+    if (has_no_successor && option_number(a, &option_to) != 0)
         text_message("step-down: --%s", coord_error_detail());
+    else if (has_no_successor)
+        text_message("step-down:%s", coord_error_detail() + strlen("to:"));
     else if (error != COORD_OK)
         return cell_refused(cell, "step-down", error);
     bool wanted =
@@ -119,7 +123,9 @@ static const struct command rows[] = {
      .details =
          "Use it before maintenance on the leader's machine. No data or session is lost;\n"
          "requests may be delayed briefly. Returns when another member leads. If the member\n"
-         "of --to is down or has not caught up, the leader stays.\n",
+         "of --to is down or has not caught up, the leader stays. It also stays while the\n"
+         "disks of a majority are slow, because holders could lose their locks in the\n"
+         "election.\n",
      .example = "step-down --to 2",
      .form = {.operands = "", .options = {&option_to}},
      .run = force_step_down},
