@@ -1,5 +1,5 @@
-/* distance.h - how far away the other members are. It sets the pace of slots and elections, and
- * safety does not depend on it.
+/* distance.h - the round trips to the other members. They set the number of slots in flight and the
+ * timeouts of elections. Safety does not depend on them.
  *
  * Every member times the answers to its Hellos. A leader has better figures: the shortest recent
  * round trip to each follower (flow.h) contains no sync and no queue. */
@@ -8,23 +8,23 @@
 
 #include "coordd/paxos/membership.h"
 
-/* The last two round trips on a link; 0: none. The shorter one counts. */
+/* The last two round trips on a link, each 0 until it is measured. The shorter one is used. */
 struct link_trips {
     int64_t latest_ns, earlier_ns;
 };
 
 struct distances {
     struct link_trips links[PAXOS_MEMBERS_MAX];
-    int64_t leader_ns; /* paxos_distance_ns of a leader */
+    int64_t leader_ns; /* at a leader: the round trip to the nearest quorum; 0: not known */
 };
 
 struct paxos;
 
-/* A Hello has answered one that left at `sent_ns`. */
+/* Records a round trip: the member at `place` has answered a Hello that was sent at `sent_ns`. */
 void distance_on_answer(struct paxos *p, uint32_t place, int64_t sent_ns);
-/* A leader's shortest round trip to a follower has changed. */
+/* Recomputes leader_ns. A leader calls it when a follower's flow.fastest_ns has changed. */
 void distance_on_fastest(struct paxos *p);
-/* The round trip to the nearest quorum among these places; 0: not known. */
+/* Returns the round trip to the nearest quorum among the places in `mask`, or 0 if not known. */
 int64_t distance_among(const struct paxos *p, uint32_t mask);
 
 #endif

@@ -1,8 +1,8 @@
 /* stall.h - whether a leader that waits for disks should step down.
  *
  * An election needs three syncs in a row, and KeepAlives and reads need none. So a leader stays if
- * no other would do better. It times how long each follower takes to store what it is sent. If its
- * own disk hangs in an idle cell, it asks for an empty entry, to time the others.
+ * no other would do better. The leader times how long each follower takes to store entries. If its
+ * own disk hangs in an idle cell, it proposes an empty entry to time the other disks.
  *
  * Invariants:
  *   ST1  a leader that a quorum answers keeps its term and its lease while every quorum has a
@@ -20,15 +20,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* One slow write counts until the next, or for so long. The second time is for a follower that
- * lags. It ends too, because only another leader may be able to bring that follower up to date. */
+/* After a slow write, a follower counts as slow until its next write, or for STALL_SLOW_MS.
+ * STALL_LAGGING_MS applies instead if the follower lacks chosen entries. That time is limited too,
+ * because it may take another leader to bring the follower up to date. */
 enum { STALL_SLOW_MS = 10 * 1000, STALL_LAGGING_MS = 30 * 1000 };
 enum { STALL_STAY_MS = 60 * 1000 }; /* ST3 */
 
 struct stall_peer {
-    int64_t owed_ns;   /* since then it has had entries, and stored none; NEVER_NS: it has none */
-    int64_t stored_ns; /* when it last stored entries of this leader */
-    bool was_slow;     /* that took more than a lease */
+    /* Since when the follower has had entries in flight, and stored none; NEVER_NS: it has none. */
+    int64_t owed_ns;
+    int64_t stored_ns; /* when the follower last stored entries of this leader */
+    bool was_slow;     /* that write took longer than a lease plus the round trip */
 };
 
 struct stall {
@@ -39,20 +41,22 @@ struct stall {
 
 struct paxos;
 
-/* Something was chosen, or nothing is outstanding. */
+/* Restarts the stall timer, because a slot was chosen or none is outstanding. */
 void stall_on_progress(struct paxos *p);
+/* Starts to time the follower at `place`, which was sent entries, unless it is being timed. */
 void stall_on_sent(struct paxos *p, uint32_t place);
-/* What it was sent has not arrived, or was refused. */
+/* Stops timing the follower, because its entries were lost or refused. */
 void stall_on_lost(struct paxos *p, uint32_t place);
-/* It holds more, and its flow knows. */
+/* Records that the follower has stored further entries. Call it after flow_on_held. */
 void stall_on_held(struct paxos *p, uint32_t place);
-/* In each step of a leader. True if it should step down. */
+/* Returns true if the leader should step down. leader_tick calls it. */
 bool stall_tick(struct paxos *p);
-/* How long nothing has been chosen, although a quorum could have stored it. */
+/* Returns how long no slot has been chosen, although a quorum could have stored one. */
 int64_t stall_length_ns(const struct paxos *p);
-/* The follower has not stored for more than a lease what it was sent, or says that it cannot. */
+/* True if the follower has stored none of its entries in flight for more than a lease plus the
+ * round trip, or reports a hung or full disk. */
 bool stall_is_stuck(const struct paxos *p, uint32_t place);
-/* The same, or its last write was slow. */
+/* True if the follower is stuck, or its last write was slow and recent (STALL_SLOW_MS). */
 bool stall_is_slow(const struct paxos *p, uint32_t place);
 
 #endif
