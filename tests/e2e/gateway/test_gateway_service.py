@@ -117,7 +117,7 @@ class FullFolder(Service):
 
     def mount(self, options):
         cell.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", self.folder], check=True)
-        self.addCleanup(small_disk.unmount, self.folder)
+        self.addCleanup(small_disk.unmount, str(self.folder))
 
     def test_a_limit_on_the_size_of_files(self):
         self.serves_without_state(self.folder, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0)))
