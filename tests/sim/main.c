@@ -35,6 +35,7 @@ static const char usage[] =
     "  --search       clients that search for the leader, and a model of the servers\n"
     "  --clients N    with --search: a crowd of N, whose leader fails\n"
     "  --balanced     with --clients: the crowd reaches only a load balancer\n"
+    "  --count        with --search: count ended jobs and other failures, and go on\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
@@ -47,7 +48,7 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine, cells, zookeeper, search, balanced;
+    bool byzantine, cells, zookeeper, search, balanced, count;
     uint64_t clients; /* 0: drawn */
     int liars;        /* -1: drawn */
     struct simulator simulator;
@@ -102,6 +103,7 @@ static int parse(int argc, char **argv, struct options *o)
         {"search", no_argument, NULL, 'r'},
         {"clients", required_argument, NULL, 'C'},
         {"balanced", no_argument, NULL, 'A'},
+        {"count", no_argument, NULL, 'o'},
         {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
@@ -156,6 +158,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'A':
             o->balanced = true;
             break;
+        case 'o':
+            o->count = true;
+            break;
         case 'C':
             good = parse_number(optarg, SEARCH_CLIENTS_MAX, &o->clients) && o->clients > 0;
             break;
@@ -184,12 +189,15 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("a Byzantine cell does not serve ZooKeeper's protocol");
     if (o->clients != 0 && !o->search)
         return complain("--clients needs --search");
+    if (o->count && !o->search)
+        return complain("--count needs --search");
     if (o->balanced && o->clients == 0)
         return complain("--balanced needs --clients");
     if (o->search && (o->zookeeper || o->byzantine))
         return complain("--search has its own clients and servers");
+    const struct search_options search = {(uint32_t)o->clients, o->balanced, o->count};
     o->simulator = o->byzantine   ? byzantine_simulator(o->liars, o->cells)
-                   : o->search    ? search_simulator((uint32_t)o->clients, o->balanced)
+                   : o->search    ? search_simulator(search)
                    : o->zookeeper ? zookeeper_simulator
                                   : paxos_simulator;
     return 0;

@@ -24,11 +24,20 @@ enum fleet_tally {
     TALLY_SILENCES,
     TALLY_STEP_DOWNS,
     TALLY_CUTS,
+    TALLY_FORGETTINGS,
     TALLY_BALANCED_RUNS,
     TALLY_HANDSHAKES,
     TALLY_STANDBY_ATTACHES,
     TALLY_MOVES,
     TALLY_SPARES,
+    TALLY_JOBS,           /* each counts once for each fault that it must survive */
+    TALLY_UNCHECKED_JOBS, /* likewise, for a fault that its balancer cannot see */
+    TALLY_UNCHECKED_ENDED,
+    TALLY_SLOW_SEARCHES,
+    /* Each of these fails a run, unless it only counts. */
+    TALLY_ENDED_JOBS,
+    TALLY_LATE_SEARCHES,
+    TALLY_OTHER_FAILURES,
     FLEET_TALLIES_COUNT
 };
 
@@ -40,8 +49,11 @@ struct fleet_plan {
     uint32_t handshake_us; /* of a server's CPU time, for one after the other */
     bool has_balancer;     /* it is the clients' only endpoint */
     bool hides_members;    /* then: a firewall drops packets to their own addresses */
+    bool checks_readiness; /* then: it follows the manual's recipe for haproxy, not that for nginx */
     bool is_crowd;         /* its handshakes take longer than a lease, and only the leader fails */
     uint32_t faults_count;
+    bool forgets; /* after these faults, a firewall forgets the clients' connections */
+    bool only_counts; /* a failed check is counted, and the run goes on */
 };
 
 /* A connection of a client, or a carrier between two members. It lives until the run ends. */
@@ -97,7 +109,7 @@ enum holder_kind { HOLDER_IDLE, HOLDER_READS, HOLDER_WAITS, HOLDER_KINDS_COUNT }
 /* A client with one session. */
 struct holder {
     struct fleet *fleet;
-    uint32_t index, site, balancer_turn;
+    uint32_t index, site;
     enum holder_kind kind;
     struct client_search search;
     struct holder_server { /* what struct conn is in the library */
@@ -112,7 +124,14 @@ struct holder {
     bool link_is_new, is_alone;
     int64_t session_wake_ns, search_wake_ns;
     int64_t left_ns; /* since when it is not attached; 0: it is */
-    bool may_lose;   /* it has been cut off from the cell since its last renewal */
+    bool may_lose;   /* it is new, or the last fault has cut it off from the cell */
+    bool has_lost_job; /* since the last fault */
+};
+
+/* The load balancer of one site. */
+struct balancer {
+    uint32_t turn;                       /* all clients of the site share it */
+    int64_t ready_ns[ADDRESSES_COUNT]; /* when each member last passed its check */
 };
 
 struct fleet {
@@ -128,6 +147,8 @@ struct fleet {
     struct client_effects effects;
     struct model_member members[ADDRESSES_COUNT];
     bool is_cut[SITES_COUNT][SITES_COUNT];
+    struct balancer balancers[SITES_COUNT];
+    bool is_unchecked; /* the last fault left bad servers in the balancers' turns */
     uint64_t term; /* the latest */
     uint32_t heir; /* 0: none was named */
     int64_t leaderless_ns;
@@ -143,10 +164,23 @@ static inline uint32_t leader_of_term(uint64_t term)
 /* run.c */
 void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object, uint64_t a,
                  struct blob *bytes);
-void fleet_check_way(struct holder *h); /* which has just begun */
-/* The client has just attached, or lost its lease. */
+
+/* checks.c */
+/* Checks the way that the client has just begun. */
+void fleet_check_way(struct holder *h);
+/* Checks how long the client has searched. It has just attached. */
 void fleet_check_attached(struct holder *h);
-void fleet_check_jeopardy(struct holder *h);
+/* Checks that a guardian would still let the client's job run. */
+void fleet_check_job(struct holder *h);
+/* Checks that each client that can be served is attached, or has only just begun to search. */
+void fleet_check_served(struct fleet *f, const char *when);
+/* Checks the connections of each client in a healthy cell. */
+void fleet_check_settled(struct fleet *f);
+
+/* balancer.c */
+void balancers_check(struct fleet *f);
+/* Returns the member that gets the next connection of this site's balancer. */
+struct model_member *balancer_choose(struct fleet *f, uint32_t site);
 
 /* network.c */
 bool members_are_linked(const struct model_member *a, const struct model_member *b);
@@ -162,6 +196,8 @@ void call_reply(struct model_call *c, uint64_t term, struct blob *bytes);
 void call_greet(struct model_call *c);
 void call_end(struct model_call *c);  /* by the server */
 void call_drop(struct model_call *c); /* by the client; accepts NULL */
+/* The clients' open connections fall silent. New ones work. */
+void network_forget(struct fleet *f);
 void network_release(struct fleet *f);
 
 /* member.c */

@@ -195,8 +195,6 @@ static void carry_out(struct holder *h, const struct client_effect *e)
         send_beat(h, buffer_slice(&e->bytes));
     else if (e->kind == CLIENT_EFFECT_ANSWER)
         fleet_after(h->fleet, ms_to_ns(READ_PAUSE_MS), on_call, h, 0, NULL);
-    else if (e->kind == CLIENT_EFFECT_STATE && e->state != CLIENT_SESSION_SAFE)
-        fleet_check_jeopardy(h);
 }
 
 static void follow(struct holder *h, const struct client_effects *out)
@@ -223,6 +221,7 @@ static void follow(struct holder *h, const struct client_effects *out)
 static void step(struct holder *h, struct client_event event)
 {
     struct client_effects *out = &h->fleet->effects;
+    fleet_check_job(h);
     do {
         if (h->link_is_new)
             event = (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
@@ -392,7 +391,6 @@ void holder_init(struct fleet *f, uint32_t index)
     h->kind = f->plan.is_crowd && often(&f->random, 95)
                   ? HOLDER_IDLE
                   : (enum holder_kind)between(&f->random, 0, HOLDER_KINDS_COUNT - 1);
-    h->balancer_turn = index;
     h->way.kind = WAY_SESSION;
     h->session_wake_ns = h->search_wake_ns = NEVER_NS;
     search_init(&h->search, prng_next(&f->random));

@@ -148,18 +148,6 @@ static void on_handshake(void *object, const struct queue_item *item)
     next_handshake(l->member);
 }
 
-/* It passes a client's connections to the members in turn. It knows at once that a process is gone,
- * but not that a machine is silent. */
-static struct model_member *balance(struct holder *h)
-{
-    struct fleet *f = h->fleet;
-    struct model_member *m;
-    do
-        m = &f->members[1 + h->balancer_turn++ % f->plan.members_count];
-    while (m->state == MEMBER_KILLED);
-    return m;
-}
-
 static void on_syn(void *object, const struct queue_item *item)
 {
     (void)item;
@@ -168,7 +156,7 @@ static void on_syn(void *object, const struct queue_item *item)
     if (l->seen.state != DIAL_CONNECTING)
         return;
     bool is_balanced = l->address == BALANCER;
-    struct model_member *m = is_balanced ? balance(l->holder) : &f->members[l->address];
+    struct model_member *m = is_balanced ? balancer_choose(f, l->holder->site) : &f->members[l->address];
     bool arrives = l->holder == NULL ? members_are_linked(l->dialler, m)
                                      : !f->plan.hides_members && holder_reaches(l->holder, m);
     if (!arrives && !is_balanced) {
@@ -211,6 +199,14 @@ struct line *line_dial_carrier(struct model_member *from, struct model_member *t
     struct line *l = dial(from->fleet, to->id);
     l->dialler = from;
     return l;
+}
+
+void network_forget(struct fleet *f)
+{
+    for (struct list *at = f->lines.next; at != &f->lines; at = at->next) {
+        struct line *l = container_of(at, struct line, all);
+        l->is_stuck |= l->holder != NULL && l->member != NULL;
+    }
 }
 
 /* ---- streams ---- */

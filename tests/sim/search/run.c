@@ -1,4 +1,4 @@
-/* run.c - draws a run, injects its faults one after the other, and checks promises S31 and S32. */
+/* run.c - draws a run, and injects its faults one after the other. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,10 +15,8 @@ enum {
     /* For the timeouts of a client that was cut off to run out, and for a PING to find a dead
      * standby. */
     REPAIR_MS = 45000,
-    SEARCH_MS = 6000,             /* S31 */
-    TIMED_CLIENTS_MAX = 20000,    /* likewise */
-    TIMED_BALANCED_MAX = 10000,   /* likewise, behind a balancer */
-    UNSEEN_CLIENTS = 200,         /* enough for the rules of a crowd */
+    UNSEEN_CLIENTS = 200,
+    UNSEEN_CLIENTS_MAX = 20000, /* S31 */
     HANDSHAKE_US = 1700,          /* X25519 on one core */
     HANDSHAKE_US_MAX = 6500,      /* P-384 */
     SCALED_CLIENTS = 60,          /* these stand for a crowd ... */
@@ -27,8 +25,7 @@ enum {
     SPREAD_MS_MAX = 120000,
 };
 
-static uint32_t fixed_clients_count; /* of the command line; 0: drawn */
-static bool is_crowd_balanced;
+static struct search_options options;
 
 void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object, uint64_t a,
                  struct blob *bytes)
@@ -39,18 +36,30 @@ void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object,
             .at_ns = f->now_ns + wait_ns, .run = run, .object = object, .a = a, .bytes = bytes});
 }
 
-static void draw_plan(struct fleet_plan *p, struct prng *random)
+/* These draws have their own generator, so that the kept seeds keep their faults. */
+static void draw_surroundings(struct fleet_plan *p, uint64_t seed)
+{
+    struct prng random;
+    prng_init(&random, ~seed);
+    p->checks_readiness = often(&random, 70) || p->is_crowd;
+    p->forgets = often(&random, 50) && !p->is_crowd;
+    if (often(&random, 20) && p->unseen_count != 0)
+        p->unseen_count = between(&random, UNSEEN_CLIENTS, UNSEEN_CLIENTS_MAX / (1 + p->has_balancer) - p->clients_count);
+}
+
+static void draw_plan(struct fleet_plan *p, struct prng *random, uint64_t seed)
 {
     static const uint32_t sites[MODEL_MEMBERS_MAX] = {0, 1, 2, 0, 1};
+    prng_init(random, seed);
     *p = (struct fleet_plan){.members_count = MODEL_MEMBERS_MAX, .faults_count = 3};
-    p->is_crowd = often(random, 20) || fixed_clients_count != 0;
+    p->is_crowd = often(random, 20) || options.clients_count != 0;
     p->delay_us = spread(random, 100, 10000);
     p->election_ms = spread(random, 20, 1000);
     if (p->is_crowd) {
-        p->clients_count = fixed_clients_count != 0 ? fixed_clients_count : SCALED_CLIENTS;
-        p->faults_count = fixed_clients_count != 0 ? 1 : p->faults_count;
-        p->handshake_us = fixed_clients_count != 0 ? HANDSHAKE_US : SCALED_HANDSHAKE_US;
-        p->has_balancer = p->hides_members = is_crowd_balanced;
+        p->clients_count = options.clients_count != 0 ? options.clients_count : SCALED_CLIENTS;
+        p->faults_count = options.clients_count != 0 ? 1 : p->faults_count;
+        p->handshake_us = options.clients_count != 0 ? HANDSHAKE_US : SCALED_HANDSHAKE_US;
+        p->has_balancer = p->hides_members = options.is_balanced;
     } else {
         p->members_count = often(random, 25) ? 3 : MODEL_MEMBERS_MAX;
         p->clients_count = spread(random, 4, 40);
@@ -64,83 +73,8 @@ static void draw_plan(struct fleet_plan *p, struct prng *random)
         p->sites[id] = p->sites[other];
         p->sites[other] = sites[id - 1];
     }
-}
-
-/* ---- checks ---- */
-
-/* It reaches a server that hears the leader. */
-static bool can_be_served(const struct holder *h)
-{
-    const struct model_member *leader = consensus_leader(h->fleet);
-    for (uint32_t id = 1; leader != NULL && id <= h->fleet->plan.members_count; id++)
-        if (holder_reaches(h, &h->fleet->members[id]) &&
-            members_are_linked(&h->fleet->members[id], leader))
-            return true;
-    return false;
-}
-
-/* SR4. A server that has never failed this client is ready as soon as its connection is. */
-void fleet_check_way(struct holder *h)
-{
-    const struct remote *used = h->way.server;
-    if (used->is_proxy || used->connections[0].state == DIAL_READY)
-        return;
-    for (const struct remote *r = NULL; (r = search_next(&h->search, r)) != NULL;)
-        if (r != h->way.target && r->member != 0 && r->connections[0].state == DIAL_READY &&
-            r->failed_ns == 0 && !r->is_doubted)
-            journal_fail(&h->fleet->journal, VERDICT_LIVENESS,
-                         "client %" PRIu32 " waits for a handshake with %s, although %s is ready",
-                         h->index, used->address, r->address);
-}
-
-void fleet_check_attached(struct holder *h)
-{
-    struct fleet *f = h->fleet;
-    int64_t took_ms = (f->now_ns - ns_max(h->left_ns, f->changed_ns)) / NS_PER_MS;
-    journal_trace(&f->journal, "c%" PRIu32 " is attached after %" PRId64 " ms", h->index, took_ms);
-    uint32_t timed_max = f->plan.has_balancer ? TIMED_BALANCED_MAX : TIMED_CLIENTS_MAX;
-    if (!h->may_lose && took_ms > SEARCH_MS && f->plan.clients_count <= timed_max)
-        journal_fail(&f->journal, VERDICT_LIVENESS,
-                     "client %" PRIu32 " has searched for %" PRId64 " ms", h->index, took_ms);
-}
-
-void fleet_check_jeopardy(struct holder *h)
-{
-    if (!h->may_lose)
-        journal_fail(&h->fleet->journal, VERDICT_LIVENESS, "client %" PRIu32 " has lost its lease",
-                     h->index);
-}
-
-static void check_served(struct fleet *f, const char *when)
-{
-    for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++) {
-        bool is_moving = h->left_ns != 0 && f->now_ns - h->left_ns < ms_to_ns(SEARCH_MS);
-        h->may_lose = !can_be_served(h);
-        if (!h->may_lose && !holder_is_served(h) && !is_moving)
-            journal_fail(&f->journal, VERDICT_LIVENESS, "client %" PRIu32 " is not attached %s",
-                         h->index, when);
-    }
-}
-
-/* Without faults, each client uses the leader's own address, and has one more connection. */
-static void check_settled(struct fleet *f)
-{
-    check_served(f, "in a healthy cell");
-    for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++) {
-        uint32_t count = 0;
-        for (const struct holder_server *s = h->servers; s < h->servers + ADDRESSES_COUNT; s++) {
-            count += s->lines[0] != NULL;
-            if (s->beats != NULL && &s->remote != h->way.server && !s->remote.is_proxy)
-                journal_fail(&f->journal, VERDICT_LIVENESS,
-                             "client %" PRIu32 " has left a stream of KeepAlives at %s", h->index,
-                             s->remote.address);
-        }
-        if (!f->plan.has_balancer && h->kind != HOLDER_WAITS &&
-            (h->way.server != h->way.target || count != 2))
-            journal_fail(&f->journal, VERDICT_LIVENESS,
-                         "client %" PRIu32 " ends with %" PRIu32 " connections, and uses %s",
-                         h->index, count, h->way.server->address);
-    }
+    draw_surroundings(p, seed);
+    p->only_counts = options.only_counts;
 }
 
 /* ---- time ---- */
@@ -149,6 +83,8 @@ static void on_tick(void *object, const struct queue_item *item)
 {
     struct fleet *f = object;
     consensus_tick(f);
+    if (f->plan.has_balancer)
+        balancers_check(f);
     bool is_calm = f->now_ns - f->changed_ns > ms_to_ns(FAULT_MS);
     for (uint32_t id = 1; id <= f->plan.members_count; id++)
         if (f->members[id].state == MEMBER_RUNS &&
@@ -178,7 +114,8 @@ static void settle(struct fleet *f)
     int64_t ms = ns_max(ns_min(SPREAD_MS_PER_CLIENT * count, SPREAD_MS_MAX),
                         2 * count * f->plan.handshake_us / 1000);
     pass_time(f, ms_to_ns(REPAIR_MS + ms));
-    check_settled(f);
+    f->is_unchecked = false;
+    fleet_check_settled(f);
 }
 
 /* ---- faults ---- */
@@ -199,7 +136,7 @@ static void stop(struct model_member *m, enum member_state state)
     member_set_state(m, state);
 }
 
-enum fault { STEP_DOWN, KILL, SILENCE, CUT, ISOLATE, SILENCE_TWO, FAULTS_COUNT };
+enum fault { STEP_DOWN, KILL, SILENCE, CUT, ISOLATE, SILENCE_TWO, FORGET };
 
 static void inject(struct fleet *f, enum fault fault)
 {
@@ -212,6 +149,10 @@ static void inject(struct fleet *f, enum fault fault)
         journal_trace(&f->journal, "member %" PRIu32 " steps down", leader);
         f->tallies[TALLY_STEP_DOWNS]++;
         member_step_down(&f->members[leader], follower);
+    } else if (fault == FORGET) {
+        journal_trace(&f->journal, "a firewall forgets the clients' connections");
+        f->tallies[TALLY_FORGETTINGS]++;
+        network_forget(f);
     } else if (fault == CUT || fault == ISOLATE) {
         cut(f, site, (site + 1) % SITES_COUNT);
         if (fault == ISOLATE)
@@ -222,8 +163,13 @@ static void inject(struct fleet *f, enum fault fault)
         if (fault == SILENCE_TWO && count == MODEL_MEMBERS_MAX && hits_leader)
             stop(&f->members[follower], MEMBER_SILENT);
     }
-    for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++)
+    f->is_unchecked = f->plan.has_balancer && !f->plan.checks_readiness && fault != STEP_DOWN &&
+                      fault != KILL && fault != FORGET;
+    for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++) {
         h->may_lose = fault == ISOLATE && h->site == site;
+        h->has_lost_job = false;
+        f->tallies[f->is_unchecked ? TALLY_UNCHECKED_JOBS : TALLY_JOBS] += !h->may_lose;
+    }
 }
 
 static void repair(struct fleet *f)
@@ -234,6 +180,15 @@ static void repair(struct fleet *f)
     for (uint32_t id = 1; id <= f->plan.members_count; id++)
         if (f->members[id].state != MEMBER_RUNS)
             member_set_state(&f->members[id], MEMBER_RUNS);
+}
+
+static void live_through(struct fleet *f, enum fault fault)
+{
+    inject(f, fault);
+    pass_time(f, ms_to_ns(FAULT_MS));
+    fleet_check_served(f, "after a fault");
+    repair(f);
+    settle(f);
 }
 
 /* ---- a run ---- */
@@ -266,20 +221,21 @@ static void run(const struct simulator *self, uint64_t seed, FILE *trace, bool h
 {
     (void)self;
     struct fleet *f = check_calloc(1, sizeof *f);
-    prng_init(&f->random, seed);
-    draw_plan(&f->plan, &f->random);
+    draw_plan(&f->plan, &f->random, seed);
     journal_init(&f->journal, &f->now_ns, trace);
     f->journal.tells |= hash_trace;
     begin(f);
     settle(f);
     for (uint32_t i = 0; i < f->plan.faults_count && !journal_failed(&f->journal); i++) {
         pass_time(f, ms_to_ns(between(&f->random, 0, MODEL_TTL_MS)));
-        inject(f, (enum fault)(f->plan.is_crowd ? (seed + i) % CUT /* each fault of the leader */
-                                                : between(&f->random, 0, FAULTS_COUNT - 1)));
-        pass_time(f, ms_to_ns(FAULT_MS));
-        check_served(f, "after a fault");
-        repair(f);
-        settle(f);
+        live_through(f, f->plan.is_crowd ? (enum fault)((seed + i) % CUT) /* of the leader */
+                                         : (enum fault)between(&f->random, 0, SILENCE_TWO));
+    }
+    if (f->plan.forgets && !journal_failed(&f->journal)) {
+        if (often(&f->random, 50)) /* some clients still use their standby then */
+            inject(f, STEP_DOWN);
+        pass_time(f, ms_to_ns(between(&f->random, 0, MODEL_TTL_MS)));
+        live_through(f, FORGET);
     }
     ret->verdict = f->journal.verdict;
     memcpy(ret->what, f->journal.what, sizeof ret->what);
@@ -302,12 +258,12 @@ static void describe(const struct simulator *self, uint64_t seed)
     (void)self;
     struct fleet_plan p;
     struct prng random;
-    prng_init(&random, seed);
-    draw_plan(&p, &random);
-    printf("%" PRIu32 " clients%s%s; delay %" PRIu32 " us, handshake %" PRIu32
-           " us, election %" PRIu32 " ms; the members' sites:",
-           p.clients_count, p.has_balancer ? " behind a balancer" : "",
-           p.hides_members ? " and a firewall" : "", p.delay_us, p.handshake_us, p.election_ms);
+    draw_plan(&p, &random, seed);
+    const char *balancer = p.checks_readiness ? " behind haproxy" : " behind nginx";
+    printf("%" PRIu32 " clients%s%s, and %" PRIu32 " further sessions; delay %" PRIu32
+           " us, handshake %" PRIu32 " us, election %" PRIu32 " ms; the members' sites:",
+           p.clients_count, p.has_balancer ? balancer : "",
+           p.hides_members ? " and a firewall" : "", p.unseen_count, p.delay_us, p.handshake_us, p.election_ms);
     for (uint32_t id = 1; id <= p.members_count; id++)
         printf(" %" PRIu32, p.sites[id]);
     printf("\n");
@@ -320,24 +276,32 @@ static void summarize(const uint64_t *counts)
         [TALLY_SILENCES] = "silent servers",
         [TALLY_STEP_DOWNS] = "hand-overs",
         [TALLY_CUTS] = "cuts between two sites",
+        [TALLY_FORGETTINGS] = "firewalls that forgot",
         [TALLY_BALANCED_RUNS] = "runs with a balancer",
         [TALLY_HANDSHAKES] = "handshakes",
         [TALLY_STANDBY_ATTACHES] = "attaches through a standby",
         [TALLY_MOVES] = "moves to the leader",
-        [TALLY_SPARES] = "spare connections to a balancer"};
+        [TALLY_SPARES] = "spare connections to a balancer",
+        [TALLY_JOBS] = "jobs that met a fault",
+        [TALLY_UNCHECKED_JOBS] = "jobs in a cut or hang behind nginx",
+        [TALLY_UNCHECKED_ENDED] = "... that were ended (not promised)",
+        [TALLY_SLOW_SEARCHES] = "searches of more than 3 s",
+        [TALLY_ENDED_JOBS] = "ended jobs",
+        [TALLY_LATE_SEARCHES] = "searches of more than 6 s",
+        [TALLY_OTHER_FAILURES] = "other failed checks"};
     for (uint32_t i = 0; i < FLEET_TALLIES_COUNT; i++)
         printf("  %-36s %12" PRIu64 "\n", names[i], counts[i]);
 }
 
-struct simulator search_simulator(uint32_t clients_count, bool is_balanced)
+struct simulator search_simulator(struct search_options chosen)
 {
-    static char flags[sizeof " --search --clients 4294967295 --balanced"];
-    fixed_clients_count = clients_count;
-    is_crowd_balanced = is_balanced;
-    (void)snprintf(flags, sizeof flags, " --search --clients %" PRIu32 "%s", clients_count,
-                   is_balanced ? " --balanced" : "");
-    if (clients_count == 0)
-        flags[strlen(" --search")] = '\0';
+    static char flags[sizeof " --search --clients 4294967295 --balanced --count"];
+    char clients[sizeof " --clients 4294967295"] = "";
+    options = chosen;
+    if (options.clients_count != 0)
+        (void)snprintf(clients, sizeof clients, " --clients %" PRIu32, options.clients_count);
+    (void)snprintf(flags, sizeof flags, " --search%s%s%s", clients,
+                   options.is_balanced ? " --balanced" : "", options.only_counts ? " --count" : "");
     return (struct simulator){
         .flags = flags, .run = run, .describe = describe, .summarize = summarize};
 }

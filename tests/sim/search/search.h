@@ -6,7 +6,12 @@
 
 enum { SEARCH_CLIENTS_MAX = 100000 };
 
-/* With 0 clients, each run draws their number. `is_balanced`: they reach only a load balancer. */
-struct simulator search_simulator(uint32_t clients_count, bool is_balanced);
+struct search_options {
+    uint32_t clients_count; /* 0: each run draws their number */
+    bool is_balanced;       /* the clients reach only a load balancer */
+    bool only_counts;       /* a failed check is counted, and the run goes on */
+};
+
+struct simulator search_simulator(struct search_options chosen);
 
 #endif
