@@ -497,14 +497,6 @@ enum way_reach stream_reach(struct stream *s)
     return reach;
 }
 
-bool stream_is_greeted(struct stream *s)
-{
-    pthread_mutex_lock(&s->channel->mutex);
-    bool greeted = s->call.response.is_grpc;
-    pthread_mutex_unlock(&s->channel->mutex);
-    return greeted;
-}
-
 bool stream_has_server(struct stream *s)
 {
     pthread_mutex_lock(&s->channel->mutex);

@@ -52,8 +52,6 @@ unsigned stream_cause(const struct stream *s);
 /* Likewise: the gRPC status from the server, or 0. */
 int stream_status(const struct stream *s);
 enum way_reach stream_reach(struct stream *s);
-/* The headers of the response have come. */
-bool stream_is_greeted(struct stream *s);
 /* Of a stream that has ended: no server of the cell has acted on it. */
 bool stream_was_declined(struct stream *s);
 /* Whether its channel has ever been ready. */

@@ -153,7 +153,6 @@ static bool next(struct coord_session *s, struct client_event *ret)
         .link = s->link,
         .alone = s->alone,
         .proxied = s->link_made && s->way.is_proxied,
-        .in_crowd = s->way.is_patient,
         .address = s->link_made && s->way.is_by_standby ? s->way.server->address : NULL,
     };
     s->link_made = s->link_failed = false;
@@ -466,7 +465,6 @@ static void on_timer(struct timer *timer)
     if (has_link(s))
         s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
-    event.greeted = s->stream != NULL && way_is_greeted(&s->way, stream_is_greeted(s->stream));
     const struct client_search *search = search_lock(s->client);
     event.term = search->term;
     event.address = search->term != 0 ? search->term_leader->address : NULL;

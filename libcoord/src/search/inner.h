@@ -71,8 +71,6 @@ bool search_is_crowded(const struct client_search *s);
 int64_t standby_delay_ns(struct client_search *s);
 /* The same for the move to a new leader. */
 int64_t standby_move_delay_ns(struct client_search *s);
-/* A stream to it needs no handshake, but may wait behind those of many other clients. */
-bool standby_has_crowd(const struct remote *r);
 void standby_attached(struct way *w, const struct way_lease *lease);
 /* NEVER_NS: the client keeps none. */
 int64_t standby_wanted_from(const struct client_search *s);

@@ -44,13 +44,6 @@ int64_t standby_move_delay_ns(struct client_search *s)
     return (int64_t)prng_below(&s->prng, (uint64_t)most_ns + 1);
 }
 
-/* The standby may be the new leader itself, and is then the busiest server. A connection through a
- * balancer takes the place of a standby. */
-bool standby_has_crowd(const struct remote *r)
-{
-    return search_is_crowded(r->search) && standby_is_ready(r);
-}
-
 /* ---- whether one is kept ---- */
 
 void standby_attached(struct way *w, const struct way_lease *lease)

@@ -2,8 +2,6 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
-enum { GREETING_PART = 3 }; /* of the lease: so long a greeting shows that a standby lives */
-
 static bool is_direct(const struct way *w)
 {
     return w->kind == WAY_ADDRESS || (w->kind == WAY_SURVEY && w->target->is_mapped);
@@ -56,8 +54,6 @@ void way_begin(struct way *w, struct remote *target)
                        standby_is_ready(forwarder);
     w->is_forwarded = forwarder != NULL;
     w->server = w->is_forwarded ? forwarder : target;
-    w->is_patient = w->has_lease && standby_has_crowd(w->server);
-    w->is_hopeless = false;
     w->member = target->member;
     w->is_proxied = w->server->is_proxy;
     w->lost_ns = w->begins ? w->lost_ns : target->search->now_ns;
@@ -143,7 +139,6 @@ enum way_verdict way_tick(struct way *w, enum way_reach reach)
 {
     if (!w->begins)
         return tick_attached(w);
-    w->is_hopeless = w->is_patient && !standby_is_ready(w->server);
     if (w->kind == WAY_SESSION && way_is_superseded(w))
         return w->is_forwarded ? again_through(w, w->server) : WAY_AGAIN;
     return w->wake_ns <= w->target->search->now_ns ? stop_waiting(w, reach) : WAY_STAYS;
@@ -239,15 +234,8 @@ void way_turned_away(const struct way *w)
     w->server->has_turned_away |= w->server->number == w->connection;
 }
 
-/* If a standby has greeted the stream, it is the leader that is slow. A handshake would add to its
- * load. But a standby that has said nothing for a third of the lease may have hung since. */
 void way_silent(const struct way *w, int64_t since_ns)
 {
-    const struct client_search *s = w->server->search;
-    int64_t lately_ns = s->now_ns - ms_to_ns(s->ttl_ms) / GREETING_PART;
-    if (w->is_by_standby && (w->begins || w->is_patient) &&
-        w->server->connections[0].heard_ns > ns_max(since_ns, lately_ns))
-        return;
     remote_doubt(w->server, w->connection, since_ns);
     remote_failed(w->server);
 }

@@ -35,8 +35,6 @@ struct way {
     bool is_open;
     bool is_forwarded;
     bool is_by_standby; /* it is forwarded to save a handshake */
-    bool is_patient;    /* a crowd may attach with its session, which needs no handshake */
-    bool is_hopeless;   /* then: the server has had no leader for too long, or has failed */
     bool has_lease;     /* its session is counted in the search; this outlasts a stream */
     uint32_t member;    /* the target's id for the forwarder; 0: it has none yet, and leads */
     bool is_proxied;    /* `server` is a proxy */
@@ -75,11 +73,6 @@ enum way_verdict way_tick(struct way *w, enum way_reach reach);
 enum way_verdict way_declined(struct way *w, bool is_outdated);
 /* Another connection to the server has answered while this one was silent. */
 bool way_is_superseded(const struct way *w);
-/* For client_event.greeted: the server lives, and the leader has yet to answer. */
-static inline bool way_is_greeted(const struct way *w, bool has_headers)
-{
-    return w->begins && has_headers && !w->is_hopeless && (w->is_forwarded || w->is_patient);
-}
 /* The forwarder that a new way to the target would take, or NULL. */
 struct remote *way_forwarder(struct remote *target, enum way_kind kind);
 

@@ -77,7 +77,6 @@ enum {
     CLIENT_SESSION_BEAT_TIMEOUT_PART = 6,
     CLIENT_SESSION_BEAT_RETRY_PART = 12, /* on the other stream, so that it still has time */
     CLIENT_SESSION_BEGIN_TIMEOUT_PART = 4,
-    CLIENT_SESSION_SUSPECT_PART = 4,
     CLIENT_SESSION_LOOKOUT_MS = 150,   /* of silence while it waits: a follower is asked too */
     CLIENT_SESSION_PROBE_MS = 300,     /* calls wait and nothing comes: a KeepAlive asks why */
     CLIENT_SESSION_DEAF_MS = 3000,     /* a proxied stream that answers no echo is left ... */
@@ -121,8 +120,7 @@ struct client_session_config {
 enum client_event_kind {
     CLIENT_EVENT_TIME,      /* .late_ns; what has arrived was handed over before */
     CLIENT_EVENT_LOOK,      /* only the time has changed, and input may be waiting */
-    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury,
-                               .in_crowd;
+    CLIENT_EVENT_LINK_UP,   /* .link: bytes may be sent on its stream; .alone, .proxied, .of_jury;
                                .address of the standby that forwards it, or NULL */
     CLIENT_EVENT_LINK_DOWN, /* .link: it ended, or could not be made; .again, with .address */
     CLIENT_EVENT_MESSAGE,   /* .link, .bytes: one SessionReply */
@@ -170,11 +168,7 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    /* The link uses an open connection, and a crowd attaches with it. The server ends the stream if
-     * the leader changes, so silence probably means that the leader is busy. */
-    bool in_crowd;
     bool again;   /* there is a better way to the server at .address (NULL: the same server) */
-    bool greeted; /* with TIME: the server has taken the stream, and the leader has yet to answer */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;

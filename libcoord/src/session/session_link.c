@@ -26,6 +26,7 @@ uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_m
 /* Leaves what may still come from the stream without effect. */
 static void unlink_stream(struct client_session *s)
 {
+    s->expects_queue |= s->link == CLIENT_LINK_ATTACHED;
     if (s->link == CLIENT_LINK_ATTACHED)
         client_calls_unlinked(s);
     if (s->link == CLIENT_LINK_ATTACHED || s->link == CLIENT_LINK_BEGINNING)
@@ -33,7 +34,7 @@ static void unlink_stream(struct client_session *s)
     client_cache_unlinked(s);
     s->link = CLIENT_LINK_NONE;
     s->beat_since_ns = s->echo_since_ns = s->excused_until_ns = 0;
-    s->proxied = s->in_crowd = s->is_renewed = false;
+    s->proxied = false;
     s->retry_at_ns = NEVER_NS;
 }
 
@@ -95,6 +96,7 @@ void client_link_redirect(struct client_session *s, const char *address)
 void client_link_move(struct client_session *s, const char *address)
 {
     bool begins = s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING;
+    s->expects_queue = true;
     if (!leader_search_move(&s->search, address, begins))
         return;
     unlink_stream(s);
@@ -107,7 +109,6 @@ void client_link_up(struct client_session *s, const struct client_event *event)
         return;
     s->link = CLIENT_LINK_BEGINNING;
     s->proxied = event->proxied;
-    s->in_crowd = event->in_crowd;
     if (event->address != NULL)
         leader_search_forwarded(&s->search, event->address);
     s->has_jury = event->of_jury;
@@ -138,26 +139,25 @@ void client_link_attached(struct client_session *s)
     s->heard_ns = s->now_ns;
 }
 
-enum { JURY_BEAT_TIMEOUT_PART = 4, CROWD_PART = 4, CROWD_TAKEN_PART = 2 }; /* of the lease */
+enum { QUEUE_NS_PER_SESSION = 150000 }; /* a leader's time for one Attach and one KeepAlive */
 
-/* In a crowd, each new Attach would delay the answers to all others. So a session waits for a
- * quarter of its lease, and for half of it if the server has only just taken the stream. Behind a
- * proxy it needs that time for other tries, because the next server may hang too. */
-static int64_t crowd_timeout_ns(const struct client_session *s, bool is_taken)
+/* Returns how much longer an answer may take after a change of leader. All sessions of the cell
+ * attach then, and this one may be the last in their queue. */
+static int64_t queue_ns(const struct client_session *s)
 {
-    uint32_t part = is_taken && !s->proxied ? CROWD_TAKEN_PART : CROWD_PART;
-    return s->in_crowd ? ms_to_ns(client_link_patience_ms(s, UINT32_MAX, part)) : 0;
+    if (!s->expects_queue || s->has_jury)
+        return 0;
+    uint64_t most = (uint64_t)ms_to_ns(s->ttl_ms / 2) / QUEUE_NS_PER_SESSION;
+    return (int64_t)(s->cell_sessions_count < most ? s->cell_sessions_count : most) * QUEUE_NS_PER_SESSION;
 }
 
 /* A jury has no other server to turn to, and its next link costs five streams and a block. */
 static int64_t beat_timeout_ns(const struct client_session *s)
 {
-    if (s->in_crowd)
-        return crowd_timeout_ns(s, !s->is_renewed);
     if (s->has_jury)
         return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
-                                                JURY_BEAT_TIMEOUT_PART));
-    return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
+                                                CLIENT_SESSION_BEGIN_TIMEOUT_PART));
+    return queue_ns(s) + ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
                                             CLIENT_SESSION_BEAT_TIMEOUT_PART));
 }
 
@@ -198,8 +198,7 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         if (s->now_ns - s->beat_last_ns > beat_timeout_ns(s))
             s->beat_at_ns = s->now_ns;
         s->heard_ns = s->now_ns;
-        s->is_renewed = true;
-        s->in_crowd &= s->now_ns - s->link_since_ns < ms_to_ns(s->ttl_ms);
+        s->expects_queue = false;
     }
     if (!held)
         client_believe(s, stamp);
@@ -214,11 +213,9 @@ static int64_t probe_at(const struct client_session *s)
     return s->heard_ns + ms_to_ns(CLIENT_SESSION_PROBE_MS);
 }
 
-/* Until the server greets the stream. A proxy may have passed it to a hung one. */
 static int64_t begin_timeout_ns(const struct client_session *s)
 {
-    return ns_max(ms_to_ns(leader_search_timeout_ms(&s->search)),
-                  s->proxied ? 0 : crowd_timeout_ns(s, false));
+    return ms_to_ns(leader_search_timeout_ms(&s->search)) + queue_ns(s);
 }
 
 /* When the link is given up for silence. */
@@ -252,11 +249,14 @@ static void excuse(struct client_session *s, int64_t late_ns)
 static void silent(struct client_session *s)
 {
     int64_t since_ns = s->link == CLIENT_LINK_ATTACHED ? s->beat_since_ns : s->link_since_ns;
+    bool expected_queue = s->expects_queue;
     if (s->link != CLIENT_LINK_ATTACHED)
         leader_search_timed_out(&s->search, s->proxied);
     client_link_lost(s, s->proxied ? CLIENT_SESSION_REFUSED_MS
                                    : client_link_patience_ms(s, CLIENT_SESSION_SUSPECT_MS,
-                                                             CLIENT_SESSION_SUSPECT_PART));
+                                                             CLIENT_SESSION_BEGIN_TIMEOUT_PART));
+    /* Silence shows no change of leader. The network may have lost the other connections too. */
+    s->expects_queue = expected_queue;
     /* A new stream to the next server takes the place of the silent one; if there
      * is none yet, connect_or_pause asked to drop it. Either is the last effect. */
     s->out->list[s->out->count - 1].silent_since_ns = since_ns;
@@ -291,10 +291,8 @@ static void beat(struct client_session *s)
         retry_ms = client_link_patience_ms(s, CLIENT_SESSION_BEAT_RETRY_MS,
                                            CLIENT_SESSION_BEAT_RETRY_PART);
     }
-    if (s->in_crowd)
-        retry_ms = beat_timeout_ns(s) / NS_PER_MS / 2;
     s->beat_last_ns = s->now_ns;
-    s->beat_at_ns = s->now_ns + ms_to_ns(retry_ms);
+    s->beat_at_ns = s->now_ns + ms_to_ns(retry_ms) + queue_ns(s) / 2;
     client_wire_beat(s);
     if (s->proxied && !s->beats_inside && s->echo_since_ns == 0)
         ask_for_echo(s);
@@ -314,11 +312,6 @@ void client_link_tick(struct client_session *s, const struct client_event *event
     bool judges = event->kind == CLIENT_EVENT_TIME;
     if (judges && silence_at(s) <= s->now_ns)
         excuse(s, event->late_ns);
-    /* The server ends the stream when another member leads. A new Attach would only add load. */
-    if (event->greeted && s->link == CLIENT_LINK_BEGINNING && silence_at(s) <= s->now_ns)
-        s->excused_until_ns =
-            s->link_since_ns + ns_max(ms_to_ns(s->ttl_ms / CLIENT_SESSION_BEGIN_TIMEOUT_PART),
-                                      crowd_timeout_ns(s, true));
     if (judges && silence_at(s) <= s->now_ns)
         silent(s);
     if (s->link == CLIENT_LINK_NONE && s->retry_at_ns <= s->now_ns) {

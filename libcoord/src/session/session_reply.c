@@ -217,6 +217,6 @@ void client_reply(struct client_session *s, struct slice bytes)
             break;
     if (s->out->attached) {
         s->term = m->term;
-        s->out->sessions_count = m->sessions_count;
+        s->out->sessions_count = s->cell_sessions_count = m->sessions_count;
     }
 }

@@ -80,7 +80,7 @@ struct model_call {
     enum call_kind kind;
     int forward;
     uint64_t after_term;
-    bool is_standby, is_greeted;
+    bool is_standby;
     bool is_over; /* for the client */
     /* At the server. */
     struct model_member *target; /* to which it is forwarded, or NULL */

@@ -227,7 +227,6 @@ static void step(struct holder *h, struct client_event event)
             event = (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
                                           .alone = h->is_alone,
                                           .proxied = h->way.is_proxied,
-                                          .in_crowd = h->way.is_patient,
                                           .address =
                                               h->way.is_by_standby ? h->way.server->address : NULL};
         h->link_is_new = false;
@@ -269,7 +268,6 @@ static void tick(struct holder *h)
 static void on_session_timer(void *object, const struct queue_item *item)
 {
     struct holder *h = object;
-    const struct way *w = &h->way;
     if (h->session_wake_ns != (int64_t)item->a)
         return;
     h->session_wake_ns = NEVER_NS;
@@ -277,7 +275,6 @@ static void on_session_timer(void *object, const struct queue_item *item)
         tick(h);
     step(h, (struct client_event){
                 .kind = CLIENT_EVENT_TIME,
-                .greeted = h->call != NULL && way_is_greeted(w, h->call->is_greeted),
                 .term = h->search.term,
                 .address = h->search.term != 0 ? h->search.term_leader->address : NULL});
 }

@@ -286,7 +286,6 @@ static void on_down(void *object, const struct queue_item *item)
     if (c->is_over || !carries(c->line))
         return;
     c->line->seen.heard_ns = c->line->fleet->now_ns;
-    c->is_greeted = true;
     if (item->a == DOWN_END)
         holder_call_ended(c);
     else if (item->a >= DOWN_MESSAGE)
