@@ -48,7 +48,6 @@ struct channel {
     uint32_t member;     /* as in struct tls; constant once a byte has arrived */
     struct buffer out;   /* frames that the socket has not taken */
     int64_t heard_ns;    /* of the last read, or of the connect */
-    int64_t answered_ns; /* the TLS handshake */
     int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
@@ -221,11 +220,10 @@ static void settle(struct channel *c, const char *failure)
 static const char *take_input(struct channel *c, uint32_t events)
 {
     struct slice bytes = slice_of(NULL, 0);
+    bool had_tls = c->wire.tls != NULL && c->wire.tls->established;
     const char *failure = wire_read(&c->wire, events, &bytes);
-    if (c->answered_ns == 0 && c->wire.tls != NULL && c->wire.tls->established) {
-        c->answered_ns = c->heard_ns = now_ns();
-        conn_has_advanced(c->server);
-    }
+    if (!had_tls && c->wire.tls != NULL && c->wire.tls->established)
+        c->heard_ns = now_ns(); /* the server's SETTINGS get their own timeout */
     if (bytes.length > 0 && !c->h2.heard) {
         c->member = c->wire.tls != NULL ? c->wire.tls->member : 0;
         if (!client_admit_kind(c->server->client, c->member != 0))
@@ -365,7 +363,6 @@ void channel_describe(struct channel *c, struct dialled *ret)
         ret->state = DIAL_READY;
     else
         ret->state = c->dial == NULL && !is_connected(c) ? DIAL_QUEUED : DIAL_CONNECTING;
-    ret->answered_ns = c->answered_ns;
     ret->ready_ns = c->ready_ns;
     ret->heard_ns = c->heard_ns;
     pthread_mutex_unlock(&c->mutex);

@@ -209,7 +209,6 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     struct coord_client *c = client_new(&list, engine);
     c->tls = tls;
     c->is_short_lived = (o.flags & COORD_CLIENT_SHORT_LIVED) != 0;
-    c->search.has_tls = tls != NULL;
     if (cell[0] != '\0')
         client_metadata_set(c, "coord-cell-name", cell);
     if (strcmp(cell, "local") != 0)

@@ -92,9 +92,8 @@ static void make_stream(struct coord_session *s)
 {
     if (!turn_take(s))
         return;
-    struct client_search *search = search_enter(s->client);
+    (void)search_enter(s->client);
     s->way.kind = WAY_SESSION;
-    way_lease_left(search, &s->way, client_session_safe_ns(s->pure, now_ns()));
     way_begin(&s->way, &s->target->remote);
     s->stream = conn_open_way(&s->way, &session_stream_calls, session_ref(s));
     s->alone = s->way.is_alone && conn_of(s->way.server)->keepalive == NULL;
@@ -219,8 +218,7 @@ static void follow(struct coord_session *s)
         way_dead_end(&s->way);
     if (attaches)
         way_attached(&s->way, &(struct way_lease){.term = client_session_term(s->pure),
-                                                  .sessions_count = s->out.sessions_count,
-                                                  .ttl_ms = client_session_ttl_ms(s->pure)});
+                                                  .sessions_count = s->out.sessions_count});
     way_look_out(search, &s->way, s->out.looks_out);
     if (is_over)
         way_close(search, &s->way);

@@ -35,10 +35,8 @@ void remote_end_errand(struct remote *r, enum errand errand);
 void spares_want(struct remote *r, int64_t from_ns);
 /* A stream begins. Spares follow if its connection does not answer soon. */
 void spares_back_up(struct remote *r);
-/* How long the last good connection took, or 0 if that was long ago. */
-int64_t spares_handshake_ns(const struct remote *r);
-/* From then on a lease is too near its end to put off a spare. */
-int64_t spares_hurry_at(const struct client_search *s);
+/* Returns the time between two attempts to connect to this proxy. */
+int64_t spares_interval_ns(const struct remote *r);
 void spares_tick(struct remote *r);
 void spares_stop(struct remote *r);
 
@@ -66,7 +64,6 @@ int64_t probe_due_at(const struct remote *member);
 void probe_tick(struct remote *member);
 
 /* standby.c */
-bool search_is_crowded(const struct client_search *s);
 /* A random time by which to put off a dial that the whole crowd makes. */
 int64_t standby_delay_ns(struct client_search *s);
 /* The same for the move to a new leader. */
@@ -78,12 +75,6 @@ int64_t standby_wanted_from(const struct client_search *s);
 bool standby_is_ready(const struct remote *r);
 /* Another member that is ready to forward a session to this one, or NULL. */
 struct remote *standby_choose(const struct remote *member);
-/* The member has had no leader for so long. Returns whether the client still stays with it. */
-bool standby_awaits_leader(struct remote *r, int64_t waited_ms);
-/* The same for a session's server, which has just said so. */
-bool standby_keeps_session(const struct way *w);
-/* It has said so a moment ago. */
-bool standby_is_leaderless(const struct remote *r);
 
 /* lookout.c */
 void lookouts_join(struct client_search *s, struct remote *awaited);

@@ -5,20 +5,11 @@
 #include "libcoord/src/search/inner.h"
 
 enum {
-    LINGER_MS = 2000,  /* a client that waits again and again keeps its connection */
-    SETTLED_MS = 5000, /* a stream that has stood so long ends a row of failures */
-    /* These three double with each failure but the first ones, so that old, full or unreachable
-     * members cost little. */
-    CONNECT_MS = 200,
+    /* The pause after a failure, and the time to connect, double with each failure in a row. So
+     * members that are old, full or out of reach cost little. */
     PAUSE_MS = 10,
-    STANDBY_PAUSE_MS = 100,
-    FREE_FAILURES = 1,
-    DOUBLINGS_MAX = 12,
-    HANDSHAKE_MS = 4000,        /* more to connect, if a server may have a queue of handshakes */
-    FOLLOWER_WAIT_MS = 250,     /* so long a follower has had no leader when it says so */
+    DOUBLINGS_MAX = 13,
     SECOND_LOOKOUT_SERVERS = 5, /* a smaller cell does not survive two losses */
-    /* The loss of one server sends only a part of the crowd to the followers. */
-    SPREAD_PART = 4,
 };
 
 static bool is_looking(const struct client_search *s)
@@ -51,16 +42,15 @@ static void hang_up(struct client_search *s, struct lookout *l)
 static void begin_pause(struct client_search *s, struct lookout *l)
 {
     l->since_ns = s->now_ns;
-    l->delay_ns = standby_delay_ns(s) / SPREAD_PART;
+    l->delay_ns = standby_delay_ns(s);
 }
 
 static void pass_over(struct client_search *s, struct lookout *l)
 {
-    bool has_settled = has_server(l) && s->now_ns - l->since_ns >= ms_to_ns(SETTLED_MS);
+    bool has_settled = has_server(l) && s->now_ns - l->since_ns >= ms_to_ns(SEARCH_TRUSTED_MS);
     hang_up(s, l);
-    l->failures_count = has_settled ? 1 : l->failures_count + 1;
+    l->failures_count = has_settled ? 0 : l->failures_count + 1;
     begin_pause(s, l);
-    s->turn++;
 }
 
 /* ---- whom to ask ---- */
@@ -73,42 +63,26 @@ static uint32_t count_listed(const struct client_search *s)
     return count;
 }
 
-static struct remote *listed_at(const struct client_search *s, uint32_t index)
-{
-    struct remote *r = search_next(s, NULL);
-    while (!r->is_listed || index-- > 0)
-        r = search_next(s, r);
-    return r;
-}
-
 /* A proxy's connection may end at the leader. */
 static bool is_candidate(const struct client_search *s, const struct lookout *l,
                          const struct remote *r)
 {
-    return r != s->term_leader && !remote_leads_term(r, s->term) && r != s->awaited &&
+    return r->is_listed && r != s->term_leader && !remote_leads_term(r, s->term) && r != s->awaited &&
            r != other_than(s, l)->follower && !r->is_proxy && !forwarder_hides(r);
 }
 
-/* Each candidate is as likely as any other, so that the standbys spread evenly. NULL: there is no
- * other server. */
+/* Returns a random candidate, so that the standbys spread evenly, or NULL if there is none. One
+ * that has just failed is chosen only if all have. */
 static struct remote *choose_follower(struct client_search *s, const struct lookout *l)
 {
-    struct remote *failed = NULL;
-    uint32_t count = count_listed(s);
-    for (uint32_t i = 0; l->failures_count <= FREE_FAILURES && i < 2 * count; i++) {
-        s->turn = (uint32_t)prng_below(&s->prng, count);
-        if (is_candidate(s, l, listed_at(s, s->turn)))
-            break;
+    struct remote *chosen[2] = {NULL, NULL};
+    uint32_t counts[2] = {0, 0};
+    for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
+        bool has_failed = remote_failed_lately(r);
+        if (is_candidate(s, l, r) && prng_below(&s->prng, ++counts[has_failed]) == 0)
+            chosen[has_failed] = r;
     }
-    for (uint32_t i = 0; i < count; i++, s->turn++) {
-        struct remote *r = listed_at(s, s->turn % count);
-        if (!is_candidate(s, l, r))
-            continue;
-        if (!remote_failed_lately(r))
-            return r;
-        failed = failed != NULL ? failed : r;
-    }
-    return failed;
+    return chosen[0] != NULL ? chosen[0] : chosen[1];
 }
 
 /* The follower is used before the old stream ends, so that the two can share a connection. */
@@ -130,40 +104,29 @@ static void ask(struct client_search *s, struct lookout *l, struct remote *follo
 
 /* ---- time ---- */
 
-/* The first lookout stands, but its follower has had no leader for too long. */
-static bool needs_relief(const struct client_search *s)
-{
-    return s->lookouts[0].is_leaderless && standby_is_leaderless(s->lookouts[0].follower);
-}
-
 static bool is_wanted(const struct client_search *s, const struct lookout *l)
 {
     if (s->is_closed || (!is_looking(s) && standby_wanted_from(s) > s->now_ns))
         return false;
-    return l == s->lookouts || needs_relief(s) ||
+    return l == s->lookouts || s->lookouts[0].is_leaderless ||
            (is_looking(s) && count_listed(s) >= SECOND_LOOKOUT_SERVERS);
 }
 
 static int64_t backed_off_ns(const struct lookout *l, int64_t wait_ns)
 {
-    int64_t doublings = ns_max((int64_t)l->failures_count - FREE_FAILURES, 0);
-    return l->since_ns + (wait_ns << ns_min(doublings, DOUBLINGS_MAX));
+    return l->since_ns + (wait_ns << ns_min(l->failures_count, DOUBLINGS_MAX));
 }
 
-/* When the next follower is asked, or the present one is given up. */
+/* Returns when to ask the next follower, or to give up one that has not connected. If nobody waits
+ * for the news, the connection's own timeouts suffice. */
 static int64_t due_ns(const struct client_search *s, const struct lookout *l)
 {
-    bool hurries = is_looking(s) || needs_relief(s);
-    if (has_server(l))
+    if (l->follower != NULL && (has_server(l) || !is_looking(s)))
         return NEVER_NS;
     if (l->follower != NULL)
-        return backed_off_ns(l, search_patience_ns(s, CONNECT_MS)) +
-               ns_min(hurries ? s->spread_ns : NEVER_NS, ms_to_ns(HANDSHAKE_MS));
-    if (!hurries)
-        return backed_off_ns(l, ms_to_ns(STANDBY_PAUSE_MS)) + l->delay_ns;
-    bool can_wait = has_server(other_than(s, l)) && !needs_relief(s);
-    return ns_max(backed_off_ns(l, ms_to_ns(PAUSE_MS)),
-                  can_wait ? ns_max(l->since_ns, s->looking_ns) + l->delay_ns : 0);
+        return backed_off_ns(l, search_patience_ns(s, SEARCH_DIRECT_MS)) + s->spread_ns;
+    bool is_urgent = is_looking(s) && !has_server(other_than(s, l));
+    return backed_off_ns(l, ms_to_ns(PAUSE_MS)) + (is_urgent ? 0 : l->delay_ns);
 }
 
 static void advance(struct client_search *s, struct lookout *l)
@@ -172,6 +135,8 @@ static void advance(struct client_search *s, struct lookout *l)
         ask(s, l, l->follower); /* from now on the server may end it */
     if (due_ns(s, l) > s->now_ns)
         return;
+    if (l->follower != NULL)
+        remote_failed(l->follower);
     struct remote *follower = l->follower == NULL ? choose_follower(s, l) : NULL;
     if (follower != NULL)
         ask(s, l, follower);
@@ -182,6 +147,8 @@ static void advance(struct client_search *s, struct lookout *l)
 void lookouts_tick(struct client_search *s)
 {
     struct lookout *first = &s->lookouts[0], *second = &s->lookouts[1];
+    if (first->is_leaderless && has_server(second))
+        pass_over(s, first);
     if (!has_server(first) && has_server(second)) {
         const struct lookout standing = *second;
         *second = *first;
@@ -200,24 +167,22 @@ void lookouts_tick(struct client_search *s)
         s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->looking_until_ns);
     if (standby_wanted_from(s) > s->now_ns)
         s->lookouts_due_ns = ns_min(s->lookouts_due_ns, standby_wanted_from(s));
-    if (needs_relief(s) || (second->follower != NULL && !is_looking(s)))
-        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->now_ns + ms_to_ns(LINGER_MS));
+    if (second->follower != NULL && !is_looking(s))
+        s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->now_ns + ms_to_ns(SEARCH_LINGER_MS));
 }
 
 void lookouts_join(struct client_search *s, struct remote *awaited)
 {
     s->awaited = awaited;
-    if (!is_looking(s)) {
-        s->looking_ns = s->now_ns;
-        s->lookouts[1].delay_ns = standby_delay_ns(s) / SPREAD_PART;
-    }
+    if (!is_looking(s) && s->lookouts[1].follower == NULL)
+        begin_pause(s, &s->lookouts[1]);
     if (s->looking_count++ == 0)
         lookouts_tick(s);
 }
 
 void lookouts_leave(struct client_search *s)
 {
-    s->looking_until_ns = s->now_ns + ms_to_ns(LINGER_MS);
+    s->looking_until_ns = s->now_ns + ms_to_ns(SEARCH_LINGER_MS);
     if (--s->looking_count == 0)
         s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->looking_until_ns);
 }
@@ -239,10 +204,9 @@ static void set_leader(struct client_search *s, uint64_t term, struct remote *le
  * lookouts may have failed for the same reason, and their pauses begin anew. */
 void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns)
 {
-    bool is_needed = returns || is_looking(s);
     if (term != s->term && s->term != 0)
         search_wake(s);
-    if (term != s->term || (s->lookouts[0].failures_count > FREE_FAILURES && is_needed))
+    if (term != s->term || returns)
         set_leader(s, term, leader);
     lookouts_tick(s);
 }
@@ -257,7 +221,6 @@ static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
                       struct remote *leader)
 {
     remote_heard(l->follower, l->connection);
-    l->follower->leaderless_last_ns = 0;
     l->is_leaderless = false;
     if (term > s->term) {
         if (s->term_leader != NULL && s->term_leader != leader)
@@ -271,19 +234,21 @@ static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
     }
     hang_up(s, l);
     begin_pause(s, l);
-    l->delay_ns *= SPREAD_PART; /* the whole crowd is attaching now */
 }
 
-/* The client keeps its last connection to a follower, because that may still bring the news. */
+/* The follower may be cut off, so a second lookout replaces this one. During an election all
+ * followers say this, so the client keeps the connection until it has another. */
 static void take_no_leader(struct client_search *s, struct lookout *l)
 {
-    l->is_leaderless = !standby_awaits_leader(l->follower, FOLLOWER_WAIT_MS);
-    if (l->is_leaderless)
-        remote_failed(l->follower);
-    if (l->is_leaderless && has_server(other_than(s, l)))
+    remote_failed(l->follower);
+    if (has_server(other_than(s, l))) {
         pass_over(s, l);
-    else
-        ask(s, l, l->follower);
+        return;
+    }
+    if (!l->is_leaderless && s->lookouts[1].follower == NULL)
+        begin_pause(s, &s->lookouts[1]);
+    l->is_leaderless = true;
+    ask(s, l, l->follower);
 }
 
 void search_lookout_answered(struct remote *follower, uint64_t term, struct remote *leader)

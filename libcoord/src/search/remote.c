@@ -5,13 +5,12 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
-/* A new connection is not given up for silence until so many times its TLS handshake has passed. */
-enum { TRUSTED_HANDSHAKES = 16, TRUSTED_MS_MAX = 60000 };
 /* A refused client costs a server at most one handshake in this time. */
 enum { REFUSAL_KEPT_MS = 1000 };
-/* A proxy's connection that missed the leader is replaced at this age: early if there is no other
- * way to the leader. One on which sessions begin as well is kept: its streams are balanced. */
-enum { MISLED_KEPT_MS = 1000, MISLED_KEPT_MS_MIN = 10, LED_KEPT_MS = 500, ELECTION_MS = 1500 };
+enum {
+    LED_KEPT_MS = 500,  /* a proxy's connection is kept so long after the leader answered on it */
+    ELECTION_MS = 1500, /* for the servers to elect the next leader */
+};
 
 static int64_t age_ns(const struct remote *r)
 {
@@ -123,7 +122,7 @@ void remote_led(struct remote *r, uint32_t connection)
         return;
     r->is_misled = false;
     r->led_ns = r->search->now_ns;
-    r->spares.silent_ns = r->leaderless_last_ns = 0;
+    r->spares.silent_ns = 0;
 }
 
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address)
@@ -133,24 +132,21 @@ void remote_refused(struct remote *r, uint32_t connection, bool has_other_addres
 }
 
 /* During an election every server leads nowhere, and new handshakes would only delay the Attach.
- * So a connection that has forwarded is replaced only if it fails again after that time, or if
- * a lease cannot wait. */
+ * So a connection that has forwarded is replaced only if it fails again after that time. */
 static bool may_await_election(struct remote *r)
 {
     if (r->dead_end_ns <= r->led_ns)
         r->dead_end_ns = r->search->now_ns;
     return r->forwards && r->led_ns != 0 && r->spares.silent_ns == 0 &&
-           r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS) &&
-           r->search->now_ns < spares_hurry_at(r->search);
+           r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS);
 }
 
+/* A proxy that balances streams may pass the next one to the leader. And if the members' own
+ * addresses may work, a new connection to the proxy is not urgent. */
 static int64_t kept_until_ns(const struct remote *r)
 {
-    int64_t kept_ms = forwarder_is_only_way(r) ? MISLED_KEPT_MS_MIN : MISLED_KEPT_MS;
-    int64_t quick_ns = r->connections[0].since_ns + ms_to_ns(kept_ms);
-    int64_t slow_ns = quick_ns + ns_min(4 * spares_handshake_ns(r), ms_to_ns(ELECTION_MS));
-    return ns_max(ns_max(quick_ns, ns_min(slow_ns, spares_hurry_at(r->search))),
-                  r->led_ns + ms_to_ns(LED_KEPT_MS));
+    int64_t kept_ns = forwarder_is_only_way(r) ? 0 : spares_interval_ns(r);
+    return ns_max(r->connections[0].since_ns + kept_ns, r->led_ns + ms_to_ns(LED_KEPT_MS));
 }
 
 void remote_misled(struct remote *r, uint32_t connection)
@@ -169,15 +165,6 @@ static bool stands(const struct remote *r)
     return r->connections[0].state == DIAL_READY;
 }
 
-/* A slow TLS handshake shows a lack of CPU time, and the next one would add to it. */
-static bool is_old(const struct remote *r)
-{
-    const struct dialled *c = &r->connections[0];
-    int64_t took_ns = r->search->has_tls ? c->ready_ns - c->since_ns : 0;
-    int64_t trusted_ns = ns_min(TRUSTED_HANDSHAKES * took_ns, ms_to_ns(TRUSTED_MS_MAX));
-    return age_ns(r) >= ns_max(ms_to_ns(SEARCH_TRUSTED_MS), trusted_ns);
-}
-
 /* A tunnel on the way may have lost its other side and still take all that is sent. A PING finds
  * out, but a lease may be over by then. Mostly it is the server that is slow, and many connections
  * would not help it. So a connection is kept while the server answers anybody, and while it is new,
@@ -192,7 +179,7 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
         r->spares.silent_ns = ns_max(r->spares.silent_ns, since_ns);
         /* A forwarder gets a moment to show that only the leader is slow. */
         spares_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_DIRECT_MS)));
-    } else if (is_silent && stands(r) && is_old(r)) {
+    } else if (is_silent && stands(r) && age_ns(r) >= ms_to_ns(SEARCH_TRUSTED_MS)) {
         r->is_doubted = true;
     }
     /* The KeepAlives may end at another server than the streams that are heard. */

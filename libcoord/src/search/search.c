@@ -8,7 +8,7 @@ enum { ORDERS_FIRST = 8 };
 
 void search_init(struct client_search *s, uint64_t seed)
 {
-    *s = (struct client_search){.lease_until_ns = NEVER_NS, .lookouts_due_ns = NEVER_NS};
+    *s = (struct client_search){.lookouts_due_ns = NEVER_NS};
     list_init(&s->remotes);
     prng_init(&s->prng, seed);
     search_set_crowd(s, 0);

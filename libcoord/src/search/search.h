@@ -21,6 +21,7 @@ enum {
     SEARCH_SILENCE_MS = 1000,  /* nor one on which calls have been waiting for less */
     SEARCH_DIRECT_MS = 250,    /* for a member's own address, before a forwarder is asked */
     SEARCH_AVOIDED_MS = 10000, /* so long a server that gave no answer is asked last */
+    SEARCH_LINGER_MS = 2000, /* after the last call, lookouts and spares go on for the next */
     SEARCH_SPARES_MAX = 8,     /* of one server; a further one replaces the oldest */
     /* A cell of five survives the loss of its leader and one follower, so two are asked. */
     SEARCH_LOOKOUTS_MAX = 2,
@@ -39,7 +40,6 @@ struct dialled {
     enum dial_state state;
     bool is_full; /* a further stream would have to wait; only of a proxy */
     int64_t since_ns;
-    int64_t answered_ns; /* when a server answered the TLS handshake; or 0 */
     int64_t ready_ns;    /* 0: it has never been ready */
     int64_t heard_ns;    /* when the last bytes came */
 };
@@ -83,8 +83,6 @@ struct remote {
         uint32_t dialled_count; /* since they are wanted */
         int64_t next_ns, used_ns;
         int64_t silent_ns; /* since when somebody has waited in vain on the connection; or 0 */
-        int64_t took_ns;   /* until the last good connection was ready */
-        int64_t ready_ns;  /* of that one */
     } spares;
 
     /* forwarder.c */
@@ -93,9 +91,6 @@ struct remote {
     uint32_t probes_count;
     int64_t probe_until_ns;    /* 0: no probe is under way */
     uint32_t probe_connection; /* its number */
-
-    /* standby.c: the first and the last of a row of reports that it has no leader; or 0 */
-    int64_t leaderless_ns, leaderless_last_ns;
 };
 
 /* A stream on which a follower names the next leader. */
@@ -138,7 +133,6 @@ struct client_search {
     bool is_closed;
     /* The caller sets these after search_init, and the rest when it has found the cell. */
     uint32_t given_count;
-    bool has_tls;
     bool has_cell, is_byzantine;
     uint32_t round_trip_ms; /* 0 for a nearby cell */
     bool members_forward;   /* none is of a release before 0.5.0, as far as is known */
@@ -149,11 +143,9 @@ struct client_search {
     struct remote *forwarder; /* the last that has forwarded for this client */
     bool has_proxy;
     int64_t members_until_ns; /* forwarder.c; 0: no member's address has failed */
-    int64_t lease_until_ns;   /* the first to end, of the sessions that search; or NEVER_NS */
 
     /* standby.c */
     uint32_t sessions_count; /* of this client, with a lease */
-    uint32_t ttl_ms;         /* the shortest of these leases */
     int64_t spread_ns; /* the time in which all clients together may make one handshake each */
     int64_t scarce_until_ns;
     int64_t standby_ns; /* from then on its sessions count as lasting */
@@ -164,9 +156,7 @@ struct client_search {
     struct remote *awaited;   /* by the way that began to look out last */
     uint32_t looking_count;   /* ways */
     int64_t looking_until_ns; /* if there are none */
-    int64_t looking_ns;       /* since when it has looked out without a break */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
-    uint32_t turn;            /* among the listed remotes */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
 
     /* A step adds a bounded number for each remote. The caller resets the count. */

@@ -11,10 +11,6 @@ enum {
     SPREAD_MS_PER_CLIENT = 10,
     SPREAD_MS_MAX = 120000,
     MOVE_SPREADS = 3, /* one server takes these handshakes, and no lease depends on them */
-    CROWD_MS = 1000, /* from this spread on, a follower may be too busy to greet a stream in time */
-    ELECTION_PART = 8,        /* of the lease: the longest wait at a follower that has no leader */
-    ELECTIONS_PART = 4,       /* likewise, at all of them together */
-    LEADERLESS_GAP_MS = 1500, /* a later report of no leader begins a new wait */
 };
 
 /* ---- the crowd ---- */
@@ -26,11 +22,6 @@ void search_set_crowd(struct client_search *s, uint64_t sessions_count)
     uint64_t most = SPREAD_MS_MAX / SPREAD_MS_PER_CLIENT;
     clients_count = clients_count < most ? clients_count : most;
     s->spread_ns = ms_to_ns(SPREAD_MS_PER_CLIENT * ns_max((int64_t)clients_count, 1));
-}
-
-bool search_is_crowded(const struct client_search *s)
-{
-    return s->spread_ns >= ms_to_ns(CROWD_MS);
 }
 
 int64_t standby_delay_ns(struct client_search *s)
@@ -52,8 +43,6 @@ void standby_attached(struct way *w, const struct way_lease *lease)
     bool is_first = s->sessions_count == 0;
     s->sessions_count += !w->has_lease;
     w->has_lease = true;
-    if (is_first || lease->ttl_ms < s->ttl_ms)
-        s->ttl_ms = lease->ttl_ms;
     if (lease->sessions_count != 0) {
         s->members_forward = true;
         search_set_crowd(s, lease->sessions_count);
@@ -91,16 +80,6 @@ static bool has_lookout(const struct remote *r)
     return r->search->lookouts[0].follower == r || r->search->lookouts[1].follower == r;
 }
 
-/* A former leader may be about to stop, and has the whole crowd. So a lookout's follower comes
- * first, and then the server that was heard last. */
-static bool is_better(const struct remote *a, const struct remote *b)
-{
-    if (has_lookout(a) != has_lookout(b))
-        return has_lookout(a);
-    return ns_max(a->heard_ns, a->connections[0].ready_ns) >
-           ns_max(b->heard_ns, b->connections[0].ready_ns);
-}
-
 /* A server knows a local user by its UNIX socket, and a forwarded session would be anonymous. */
 struct remote *standby_choose(const struct remote *member)
 {
@@ -110,34 +89,7 @@ struct remote *standby_choose(const struct remote *member)
         return NULL;
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
         if (r != member && r->member != 0 && r->keeps_identity && !r->may_be_local &&
-            standby_is_ready(r) && (best == NULL || is_better(r, best)))
+            standby_is_ready(r) && (best == NULL || has_lookout(r)))
             best = r;
     return best;
-}
-
-/* During an election no member has a leader, and a crowd that tried the others would delay the next
- * leader with its handshakes. But this member may be cut off, so the wait is a part of the lease.
- */
-bool standby_awaits_leader(struct remote *r, int64_t waited_ms)
-{
-    const struct client_search *s = r->search;
-    if (!standby_is_leaderless(r))
-        r->leaderless_ns = s->now_ns - ms_to_ns(waited_ms);
-    r->leaderless_last_ns = s->now_ns;
-    return r->connections[0].state == DIAL_READY &&
-           s->now_ns - r->leaderless_ns < ns_min(s->spread_ns, ms_to_ns(s->ttl_ms) / ELECTION_PART);
-}
-
-/* A cut leaves several members without a leader, and their waits must not add up to the lease. */
-bool standby_keeps_session(const struct way *w)
-{
-    const struct client_search *s = w->server->search;
-    return standby_awaits_leader(w->server, 0) &&
-           s->now_ns - w->lost_ns < ms_to_ns(s->ttl_ms) / ELECTIONS_PART;
-}
-
-bool standby_is_leaderless(const struct remote *r)
-{
-    return r->leaderless_last_ns != 0 &&
-           r->search->now_ns - r->leaderless_last_ns < ms_to_ns(LEADERLESS_GAP_MS);
 }

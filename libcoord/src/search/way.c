@@ -36,12 +36,6 @@ static struct remote *first_choice(struct way *w)
     return standby != NULL ? standby : forwarder;
 }
 
-void way_lease_left(struct client_search *s, const struct way *w, int64_t left_ns)
-{
-    if (w->has_lease)
-        s->lease_until_ns = ns_min(s->lease_until_ns, s->now_ns + left_ns);
-}
-
 void way_begin(struct way *w, struct remote *target)
 {
     CHECK(!w->is_open);
@@ -56,7 +50,6 @@ void way_begin(struct way *w, struct remote *target)
     w->server = w->is_forwarded ? forwarder : target;
     w->member = target->member;
     w->is_proxied = w->server->is_proxy;
-    w->lost_ns = w->begins ? w->lost_ns : target->search->now_ns;
     w->begins = true;
     w->may_detour = !w->is_forwarded && !is_bound && !is_direct(w);
     w->since_ns = target->search->now_ns;
@@ -81,8 +74,6 @@ void way_close(struct client_search *s, struct way *w)
 {
     way_look_out(s, w, false);
     s->sessions_count -= w->has_lease;
-    if (w->has_lease) /* the others report theirs at their next attempt */
-        s->lease_until_ns = NEVER_NS;
     if (w->has_lease && s->sessions_count == 0)
         lookouts_tick(s);
     w->has_lease = false;
@@ -205,7 +196,6 @@ void way_attached(struct way *w, const struct way_lease *lease)
     if (lease != NULL) {
         w->target = leader_behind(w, lease->term);
         standby_attached(w, lease);
-        s->lease_until_ns = NEVER_NS;
     }
     forwarder_worked(w->target, w->server, !w->is_by_standby);
     remote_led(w->server, w->connection);
@@ -223,7 +213,7 @@ void way_dead_end(const struct way *w)
     remote_misled(w->server, w->connection);
     bool may_be_standby =
         w->kind == WAY_SESSION && !w->is_proxied && w->server->search->members_forward;
-    if (may_be_standby ? !standby_keeps_session(w) : w->is_forwarded)
+    if (may_be_standby || w->is_forwarded)
         remote_failed(w->server);
     if (w->is_forwarded)
         w->target->forwarded_ns = 0;

@@ -43,7 +43,6 @@ struct way {
     bool may_detour;    /* a forwarder may still take over */
     bool looks_out;     /* counted in the search; it outlasts a stream */
     int64_t since_ns;   /* of way_begin */
-    int64_t lost_ns;    /* of the first way_begin since it was last attached */
     int64_t wake_ns;    /* way_tick is due then */
     /* What the next way_begin does, after WAY_AGAIN. */
     bool is_bound;
@@ -57,8 +56,6 @@ enum way_verdict {
 };
 
 void way_begin(struct way *w, struct remote *target);
-/* Before way_begin of a session: its lease lasts so much longer. */
-void way_lease_left(struct client_search *s, const struct way *w, int64_t left_ns);
 /* The server has refused the stream unseen, and gets another. */
 void way_renew(struct way *w);
 void way_end(struct way *w);
@@ -87,7 +84,6 @@ void way_leads(const struct way *w);
 struct way_lease {
     uint64_t term;
     uint64_t sessions_count; /* of the cell */
-    uint32_t ttl_ms;
 };
 /* The leader has taken the stream. `lease` is NULL if that is no session's. */
 void way_attached(struct way *w, const struct way_lease *lease);

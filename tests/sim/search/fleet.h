@@ -66,6 +66,7 @@ struct line {
     uint32_t address;
     struct dialled seen; /* by the client */
     struct list calls;   /* that are open */
+    bool has_tls; /* the server has answered the handshake */
     bool is_released;
     bool is_stuck; /* it has lost a packet, and carries nothing more */
 };

@@ -151,7 +151,7 @@ static void connect_to(struct holder *h, const struct client_effect *e)
 {
     struct way *w = &h->way;
     drop(h);
-    way_lease_left(enter(h), w, client_session_safe_ns(h->session, h->fleet->now_ns));
+    (void)enter(h);
     way_begin(w, remote_at(h, e->address));
     fleet_check_way(h);
     leave(h);
@@ -209,7 +209,7 @@ static void follow(struct holder *h, const struct client_effects *out)
         way_dead_end(&h->way);
     if (out->attached) {
         way_attached(&h->way, &(struct way_lease){client_session_term(h->session),
-                                                  out->sessions_count, MODEL_TTL_MS});
+                                                  out->sessions_count});
         h->fleet->tallies[TALLY_STANDBY_ATTACHES] += h->way.is_by_standby;
         fleet_check_attached(h);
         h->left_ns = 0;
@@ -392,7 +392,7 @@ void holder_init(struct fleet *f, uint32_t index)
     h->session_wake_ns = h->search_wake_ns = NEVER_NS;
     search_init(&h->search, prng_next(&f->random));
     h->search.given_count = f->plan.has_balancer ? 1 : last;
-    h->search.has_tls = h->search.has_cell = h->search.members_forward = true;
+    h->search.has_cell = h->search.members_forward = true;
     for (uint32_t i = first; i <= last; i++) {
         struct remote *r = &h->servers[i].remote;
         r->address = fleet_addresses[i];

@@ -88,7 +88,7 @@ static void on_ping(void *object, const struct queue_item *item)
 static void on_timeout(void *object, const struct queue_item *item)
 {
     struct line *l = object;
-    uint64_t steps_count = (l->member != NULL) + (l->seen.answered_ns != 0);
+    uint64_t steps_count = (l->member != NULL) + l->has_tls;
     if (l->seen.state == DIAL_CONNECTING && steps_count == item->a)
         line_close(l);
 }
@@ -116,11 +116,9 @@ static void on_settings(void *object, const struct queue_item *item)
 static void answer_handshake(struct line *l)
 {
     struct fleet *f = l->fleet;
-    l->seen.answered_ns = l->seen.heard_ns = f->now_ns;
+    l->has_tls = true;
     fleet_after(f, 2 * delay_ns(f), on_settings, l, 0, NULL);
     fleet_after(f, ms_to_ns(HANDSHAKE_TIMEOUT_MS), on_timeout, l, 2, NULL);
-    if (l->holder != NULL)
-        holder_line_has_advanced(l->holder);
 }
 
 static void on_handshake(void *object, const struct queue_item *item);
