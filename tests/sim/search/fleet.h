@@ -142,6 +142,7 @@ struct fleet {
     struct journal journal;
     int64_t now_ns;
     int64_t changed_ns; /* the last fault, repair or election */
+    int64_t rests_until_ns; /* no fault comes before that */
     uint64_t tallies[FLEET_TALLIES_COUNT], renewals_count;
     struct list lines, calls; /* owned */
     struct holder *holders;   /* owned */
@@ -165,6 +166,9 @@ static inline uint32_t leader_of_term(uint64_t term)
 /* run.c */
 void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object, uint64_t a,
                  struct blob *bytes);
+/* Returns how much longer the run rests, in whole steps of `step_ms`. Nothing happens in the cell
+ * then, so its ticks and the clients' reads are left out. That halves the cost of a run. */
+int64_t fleet_rest_ns(const struct fleet *f, int64_t step_ms);
 
 /* checks.c */
 /* Checks the way that the client has just begun. */

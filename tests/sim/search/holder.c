@@ -194,7 +194,7 @@ static void carry_out(struct holder *h, const struct client_effect *e)
     else if (e->kind == CLIENT_EFFECT_KEEPALIVE && h->call != NULL)
         send_beat(h, buffer_slice(&e->bytes));
     else if (e->kind == CLIENT_EFFECT_ANSWER)
-        fleet_after(h->fleet, ms_to_ns(READ_PAUSE_MS), on_call, h, 0, NULL);
+        fleet_after(h->fleet, ms_to_ns(READ_PAUSE_MS) + fleet_rest_ns(h->fleet, READ_PAUSE_MS), on_call, h, 0, NULL);
 }
 
 static void follow(struct holder *h, const struct client_effects *out)

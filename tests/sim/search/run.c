@@ -10,7 +10,9 @@
 
 enum {
     TICK_MS = 10,
-    REVIEW_TICKS = 5,
+    REST_TICK_MS = 500,
+    REVIEW_MS = 50,
+    CALM_REVIEW_MS = 5000,
     FAULT_MS = 15000, /* longer than a lease */
     /* For the timeouts of a client that was cut off to run out, and for a PING to find a dead
      * standby. */
@@ -79,18 +81,34 @@ static void draw_plan(struct fleet_plan *p, struct prng *random, uint64_t seed)
 
 /* ---- time ---- */
 
+static bool is_calm(const struct fleet *f)
+{
+    return f->now_ns - f->changed_ns > ms_to_ns(FAULT_MS);
+}
+
+int64_t fleet_rest_ns(const struct fleet *f, int64_t step_ms)
+{
+    int64_t left_ns = f->rests_until_ns - f->now_ns;
+    return is_calm(f) && left_ns > 0 ? left_ns - left_ns % ms_to_ns(step_ms) : 0;
+}
+
+static bool needs_review(const struct fleet *f)
+{
+    return f->now_ns % ms_to_ns(is_calm(f) ? CALM_REVIEW_MS : REVIEW_MS) == 0;
+}
+
 static void on_tick(void *object, const struct queue_item *item)
 {
+    (void)item;
     struct fleet *f = object;
     consensus_tick(f);
     if (f->plan.has_balancer)
         balancers_check(f);
-    bool is_calm = f->now_ns - f->changed_ns > ms_to_ns(FAULT_MS);
+    bool rests = f->now_ns % ms_to_ns(REST_TICK_MS) == 0 && fleet_rest_ns(f, REST_TICK_MS) > 0;
     for (uint32_t id = 1; id <= f->plan.members_count; id++)
-        if (f->members[id].state == MEMBER_RUNS &&
-            item->a % (is_calm ? 100 * REVIEW_TICKS : REVIEW_TICKS) == 0)
+        if (f->members[id].state == MEMBER_RUNS && needs_review(f))
             member_review(&f->members[id]);
-    fleet_after(f, ms_to_ns(TICK_MS), on_tick, f, item->a + 1, NULL);
+    fleet_after(f, ms_to_ns(rests ? REST_TICK_MS : TICK_MS), on_tick, f, 0, NULL);
 }
 
 static void pass_time(struct fleet *f, int64_t wait_ns)
@@ -113,7 +131,8 @@ static void settle(struct fleet *f)
     int64_t count = f->plan.clients_count + f->plan.unseen_count;
     int64_t ms = ns_max(ns_min(SPREAD_MS_PER_CLIENT * count, SPREAD_MS_MAX),
                         2 * count * f->plan.handshake_us / 1000);
-    pass_time(f, ms_to_ns(REPAIR_MS + ms));
+    f->rests_until_ns = f->now_ns + ms_to_ns(REPAIR_MS + ms);
+    pass_time(f, f->rests_until_ns - f->now_ns);
     f->is_unchecked = false;
     fleet_check_settled(f);
 }
