@@ -2,7 +2,7 @@
 #ifndef TESTS_LIBCOORD_SEARCH_TIME_H
 #define TESTS_LIBCOORD_SEARCH_TIME_H
 
-#include "libcoord/src/search/way.h"
+#include "libcoord/src/search/route.h"
 
 /* Runs the search for `ms`, and calls `dial` for each connection that it orders. */
 static inline void search_pass_ms(struct client_search *search, int64_t ms,

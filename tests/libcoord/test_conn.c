@@ -281,17 +281,17 @@ static void test_conn__another_channel_leaves_the_streams_of_the_first_alone(voi
     coord_client *client = open_client(&cell);
     coord_session *first = open_session(client), *second = open_session(client);
     const struct stream *before = first->stream;
-    uint32_t channel = first->way.connection;
+    uint32_t channel = first->route.connection;
     CU_ASSERT_TRUE(eventually(is_doubted, leader_of(client), DEADLINE_MS)); /* when it is not new */
     coord_session *third = open_session(client);
-    CU_ASSERT_EQUAL(third->way.connection, channel + 1);
+    CU_ASSERT_EQUAL(third->route.connection, channel + 1);
     conn_doubt(leader_of(client), channel, now_ns()); /* it is gone already */
 
     struct lease lease = {first, believed_until_ns(first)};
     CU_ASSERT_TRUE(eventually(is_renewed, &lease, DEADLINE_MS));
     CU_ASSERT_PTR_EQUAL(first->stream, before);
     coord_session *fourth = open_session(client);
-    CU_ASSERT_EQUAL(fourth->way.connection, channel + 1);
+    CU_ASSERT_EQUAL(fourth->route.connection, channel + 1);
     CU_ASSERT_EQUAL(coord_session_close(fourth, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_close(third, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_close(second, DEADLINE_MS), COORD_OK);

@@ -6,7 +6,7 @@ enum { MEMBERS = 3, LEADER = 1, TERM = 65536 + LEADER, TTL_MS = 12000, LATER_MS 
 
 static struct client_search search;
 static struct remote remotes[1 + MEMBERS];
-static struct way way;
+static struct route route;
 static uint32_t dials_count;
 
 /* Every dial succeeds at once. */
@@ -25,8 +25,8 @@ static void pass_ms(int64_t ms)
 static void attach(uint64_t term, uint64_t sessions_count)
 {
     pass_ms(1);
-    way_heard(&way);
-    way_attached(&way, &(struct way_lease){term, sessions_count, TTL_MS});
+    route_heard(&route);
+    route_attached(&route, &(struct route_lease){term, sessions_count, TTL_MS});
 }
 
 static void begin(bool is_local, uint64_t sessions_count)
@@ -40,10 +40,10 @@ static void begin(bool is_local, uint64_t sessions_count)
         search_add(&search, members[id - 1] = &remotes[id]);
     }
     search_set_members(&search, members, (const uint32_t[]){1, 2, 3}, MEMBERS);
-    way = (struct way){.kind = WAY_SESSION};
+    route = (struct route){.kind = ROUTE_SESSION};
     dials_count = 0;
     pass_ms(1000);
-    way_begin(&way, &remotes[LEADER]);
+    route_begin(&route, &remotes[LEADER]);
     attach(TERM, sessions_count);
 }
 
@@ -56,8 +56,8 @@ static struct remote *standby(void)
 static struct remote *change_leader(void)
 {
     struct remote *heir = &remotes[standby() == &remotes[2] ? 3 : 2];
-    way_end(&way);
-    way_begin(&way, heir);
+    route_end(&route);
+    route_begin(&route, heir);
     return heir;
 }
 
@@ -72,8 +72,8 @@ static void test_standby__only_a_lasting_session_has_one(void)
     CU_ASSERT_FATAL(follower != NULL && follower != &remotes[LEADER]);
     CU_ASSERT(search.lookouts[0].is_standby);
     CU_ASSERT_EQUAL(search_wake_at(&search), NEVER_NS);
-    way_end(&way);
-    way_close(&search, &way);
+    route_end(&route);
+    route_close(&search, &route);
     CU_ASSERT(standby() == NULL && follower != NULL && follower->connections[0].state == DIAL_NONE);
 }
 
@@ -90,7 +90,7 @@ static void test_standby__a_local_user_is_not_forwarded(void)
     begin(true, 1);
     pass_ms(LATER_MS);
     CU_ASSERT_EQUAL(dials_count, 1);
-    CU_ASSERT_PTR_EQUAL(change_leader(), way.server);
+    CU_ASSERT_PTR_EQUAL(change_leader(), route.server);
 }
 
 static void test_standby__it_is_given_up_while_descriptors_are_scarce(void)
@@ -110,18 +110,18 @@ static int64_t move_delay_ms(uint64_t sessions_count)
     begin(false, 1);
     pass_ms(LATER_MS);
     struct remote *heir = change_leader();
-    CU_ASSERT(way.server == standby() && way.is_alone);
+    CU_ASSERT(route.server == standby() && route.is_alone);
     attach(2 * 65536 + heir->member, sessions_count);
     CU_ASSERT_EQUAL(dials_count, 2);
-    int64_t delay_ms = (way.wake_ns - search.now_ns) / NS_PER_MS;
+    int64_t delay_ms = (route.wake_ns - search.now_ns) / NS_PER_MS;
     pass_ms(delay_ms + 1);
-    CU_ASSERT_EQUAL(way_tick(&way, REACH_SERVER), WAY_STAYS);
+    CU_ASSERT_EQUAL(route_tick(&route, REACH_SERVER), ROUTE_STAYS);
     pass_ms(1);
     search_probe_ended(heir, true);
-    CU_ASSERT_EQUAL(way_tick(&way, REACH_SERVER), WAY_AGAIN);
-    way_end(&way);
-    way_begin(&way, heir);
-    CU_ASSERT(way.server == heir && dials_count == 3);
+    CU_ASSERT_EQUAL(route_tick(&route, REACH_SERVER), ROUTE_AGAIN);
+    route_end(&route);
+    route_begin(&route, heir);
+    CU_ASSERT(route.server == heir && dials_count == 3);
     return delay_ms;
 }
 
@@ -137,12 +137,12 @@ static void test_standby__it_is_used_through_an_election_but_not_for_longer(void
     begin(false, 1000);
     pass_ms(TTL_MS + LATER_MS);
     int64_t began_ns = search.now_ns;
-    for (change_leader(); way.server == standby() && search.now_ns - began_ns < ms_to_ns(TTL_MS);
+    for (change_leader(); route.server == standby() && search.now_ns - began_ns < ms_to_ns(TTL_MS);
          change_leader()) {
         pass_ms(250);
-        way_heard(&way);
+        route_heard(&route);
         pass_ms(0);
-        way_dead_end(&way);
+        route_dead_end(&route);
         remote_failed(&remotes[LEADER]);
     }
     CU_ASSERT(search.now_ns - began_ns >= ms_to_ns(TTL_MS / 8));
@@ -153,13 +153,13 @@ static void test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_hand
 {
     for (uint64_t sessions_count = 99; sessions_count <= 100; sessions_count++) {
         begin(false, sessions_count);
-        CU_ASSERT_FALSE(way.is_patient);
+        CU_ASSERT_FALSE(route.is_patient);
         pass_ms(TTL_MS);
         change_leader();
-        CU_ASSERT_EQUAL(way.is_patient, sessions_count == 100);
-        way_end(&way);
-        way_begin(&way, standby()); /* which has become the leader */
-        CU_ASSERT(!way.is_forwarded && way.is_patient == (sessions_count == 100));
+        CU_ASSERT_EQUAL(route.is_patient, sessions_count == 100);
+        route_end(&route);
+        route_begin(&route, standby()); /* which has become the leader */
+        CU_ASSERT(!route.is_forwarded && route.is_patient == (sessions_count == 100));
     }
 }
 
@@ -174,11 +174,11 @@ static void test_standby__its_greeting_counts_only_until_it_has_failed(void)
 {
     lose_leader_in_crowd();
     pass_ms(1);
-    (void)way_tick(&way, REACH_SERVER);
-    CU_ASSERT_TRUE(way_is_greeted(&way, true));
-    remote_failed(way.server);
-    (void)way_tick(&way, REACH_SERVER);
-    CU_ASSERT_FALSE(way_is_greeted(&way, true));
+    (void)route_tick(&route, REACH_SERVER);
+    CU_ASSERT_TRUE(route_is_greeted(&route, true));
+    remote_failed(route.server);
+    (void)route_tick(&route, REACH_SERVER);
+    CU_ASSERT_FALSE(route_is_greeted(&route, true));
 }
 
 static void test_standby__an_old_greeting_does_not_excuse_its_silence(void)
@@ -186,10 +186,10 @@ static void test_standby__an_old_greeting_does_not_excuse_its_silence(void)
     for (int part = 4; part >= 2; part /= 2) {
         lose_leader_in_crowd();
         pass_ms(1);
-        way.server->connections[0].heard_ns = search.now_ns;
+        route.server->connections[0].heard_ns = search.now_ns;
         pass_ms(TTL_MS / part);
-        way_silent(&way, way.since_ns);
-        CU_ASSERT_EQUAL(remote_failed_lately(way.server), part == 2);
+        route_silent(&route, route.since_ns);
+        CU_ASSERT_EQUAL(remote_failed_lately(route.server), part == 2);
     }
 }
 
@@ -198,8 +198,8 @@ static void test_standby__a_session_that_has_searched_for_long_waits_for_no_elec
     for (int is_late = 0; is_late < 2; is_late++) {
         lose_leader_in_crowd();
         pass_ms(TTL_MS / 4 - 1 + 2 * is_late);
-        way_dead_end(&way);
-        CU_ASSERT_EQUAL(remote_failed_lately(way.server), is_late);
+        route_dead_end(&route);
+        CU_ASSERT_EQUAL(remote_failed_lately(route.server), is_late);
     }
 }
 
@@ -207,7 +207,7 @@ static void test_standby__its_keepalives_end_when_the_session_has_moved(void)
 {
     bool has_ended = false;
     (void)move_delay_ms(1);
-    attach(2 * 65536 + way.target->member, 1);
+    attach(2 * 65536 + route.target->member, 1);
     for (uint32_t i = 0; i < search.orders_count; i++)
         has_ended |=
             search.orders[i].kind == SEARCH_END_BEATS && search.orders[i].remote == standby();

@@ -57,12 +57,12 @@ static bool lacks_uplink(const struct relay *r)
     return (list_empty(&r->held) ? uplink_any(r) : uplink_vacant(r)) == NULL;
 }
 
-static bool has_other_way(const struct uplink *u)
+static bool has_other_route(const struct uplink *u)
 {
-    const struct way *w = &u->way;
+    const struct route *w = &u->route;
     (void)search_enter(u->relay->client);
     bool has = w->server != w->target &&
-               (way_is_superseded(w) || way_forwarder(w->target, w->kind) != w->server);
+               (route_is_superseded(w) || route_forwarder(w->target, w->kind) != w->server);
     search_leave(u->relay->client);
     return has;
 }
@@ -75,14 +75,14 @@ static void follow(struct relay *r, const char *address, uint32_t member)
         next = at->next;
         if (u->is_suspect && u->member != member)
             uplink_drop(u, "the member is silent, and another one leads");
-        else if (u->is_suspect && has_other_way(u))
+        else if (u->is_suspect && has_other_route(u))
             uplink_drop(u, "the connection is silent, and the leader answers on another");
     }
     struct uplink_summary all = summarize_uplinks(r);
     struct conn *server = conn_get(r->client, address);
     if (server == NULL || !lacks_uplink(r) || all.opening || all.suspect)
         return;
-    r->search.tries_left = uplink_open(r, server, member)->way.is_proxied ? PROXY_TRIES_MAX : 0;
+    r->search.tries_left = uplink_open(r, server, member)->route.is_proxied ? PROXY_TRIES_MAX : 0;
 }
 
 /* Silence uses the tries up faster: the leader may merely be slow. */
@@ -90,7 +90,7 @@ bool leader_tries_again(struct uplink *u, bool was_silent)
 {
     struct relay *r = u->relay;
     struct search *s = &r->search;
-    struct conn *server = conn_of(u->way.target);
+    struct conn *server = conn_of(u->route.target);
     uint32_t member = u->member;
     if (u->begun || s->tries_left == 0)
         return false;
@@ -110,7 +110,7 @@ static void on_found(void *context)
     s->next_ns =
         now + ns_min(ns_max(age_ns / PAUSE_PART, ms_to_ns(PAUSE_MS_MIN)), ms_to_ns(PAUSE_MS_MAX));
     if (s->found.answer == NULL) {
-        way_none_found(search_enter(r->client), s->asked_ns);
+        route_none_found(search_enter(r->client), s->asked_ns);
         search_leave(r->client);
     }
     if (client_is_byzantine(r->client)) { /* any liar may claim to lead */

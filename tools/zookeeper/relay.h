@@ -71,7 +71,7 @@ struct connection {
 struct uplink {
     struct relay *relay;
     struct list link; /* in relay.uplinks */
-    struct way way;   /* to the leader */
+    struct route route;   /* to the leader */
     uint32_t member;
     struct stream *stream; /* owned; NULL once dropped, and the end of the stream frees the rest */
     struct avl connections;

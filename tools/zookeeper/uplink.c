@@ -125,7 +125,7 @@ void uplink_drop(struct uplink *u, const char *why)
     stream_drop(u->stream);
     u->stream = NULL;
     (void)search_lock(r->client);
-    way_end(&u->way);
+    route_end(&u->route);
     search_leave(r->client);
     connections_take_stats(r);
 }
@@ -134,7 +134,7 @@ void uplink_drop(struct uplink *u, const char *why)
 static void avoid_server(const struct uplink *u)
 {
     (void)search_lock(u->relay->client);
-    remote_failed(u->way.server);
+    remote_failed(u->route.server);
     search_unlock(u->relay->client);
 }
 
@@ -143,7 +143,7 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     struct uplink *u = owner;
     if (u->stream == stream) {
         if (outcome == H2_UNAUTHENTICATED)
-            conn_refused(conn_of(u->way.server), u->way.connection, why);
+            conn_refused(conn_of(u->route.server), u->route.connection, why);
         avoid_server(u);
         if (outcome == H2_UNIMPLEMENTED) /* a Coord server, as it has told its status */
             why = "the leader runs an older release, which does not serve ZooKeeper's protocol";
@@ -168,13 +168,13 @@ static void take_begun(struct uplink *u, const Coord__V1__Answer *answer)
     }
     if (uplink_any(r) == NULL)
         LOG_INFO("leader", log_number("member", u->member),
-                 log_text("address", u->way.server->address));
+                 log_text("address", u->route.server->address));
     u->begun = true;
     r->tree_epoch = r->leader_epoch = answer->epoch;
     r->search.logged[0] = '\0';
     client_learn_epoch(r->client, answer->epoch);
     (void)search_enter(r->client);
-    way_attached(&u->way, NULL);
+    route_attached(&u->route, NULL);
     search_leave(r->client);
 }
 
@@ -196,7 +196,7 @@ static void take_reply(struct uplink *u, const Coord__V1__ZooKeeperReply *reply)
     }
     if (reply->redirect != NULL && u->stream != NULL) {
         (void)search_enter(r->client);
-        remote_misled(u->way.server, u->way.connection);
+        remote_misled(u->route.server, u->route.connection);
         search_leave(r->client);
         unreached_note_leader(r->client, reply->redirect->address);
         if (!leader_tries_again(u, false))
@@ -215,7 +215,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     u->is_suspect = false;
     timer_set(&u->timer, u->heard_ns + ms_to_ns(PROBE_MS));
     (void)search_lock(u->relay->client);
-    way_heard(&u->way);
+    route_heard(&u->route);
     search_unlock(u->relay->client);
     const Coord__V1__ZooKeeperReply *reply =
         unpack_message(arena, &coord__v1__zoo_keeper_reply__descriptor, bytes);
@@ -248,7 +248,7 @@ static void on_timer(struct timer *timer)
     }
     int64_t waited_ms = (now - u->probed_ns) / NS_PER_MS - trips_ms;
     if (waited_ms >= GIVE_UP_MS) {
-        conn_doubt(conn_of(u->way.server), u->way.connection, u->probed_ns);
+        conn_doubt(conn_of(u->route.server), u->route.connection, u->probed_ns);
         uplink_drop(u, stream_overdue(u->stream));
         return;
     }
@@ -269,10 +269,10 @@ struct uplink *uplink_open(struct relay *r, struct conn *target, uint32_t member
     Coord__V1__ZooKeeperRequest first = COORD__V1__ZOO_KEEPER_REQUEST__INIT;
     struct uplink *u = check_malloc(sizeof *u);
     *u = (struct uplink){
-        .relay = r, .way.kind = WAY_MEMBER, .member = member, .probed_ns = now_ns()};
+        .relay = r, .route.kind = ROUTE_MEMBER, .member = member, .probed_ns = now_ns()};
     (void)search_enter(r->client);
-    way_begin(&u->way, &target->remote);
-    u->stream = conn_open_way(&u->way, &calls, u);
+    route_begin(&u->route, &target->remote);
+    u->stream = conn_open_route(&u->route, &calls, u);
     search_leave(r->client);
     list_append(&r->uplinks, &u->link);
     r->counters.streams_count++;

@@ -139,7 +139,7 @@ static bool reads_own_answer(const struct call *c, const struct client_event *ev
 {
     const struct coord_session *s = c->session;
     return !c->is_async && event->kind == CLIENT_EVENT_SUBMIT_READ && s->stream != NULL &&
-           !s->way.begins && list_empty(&s->calls.waiters);
+           !s->route.begins && list_empty(&s->calls.waiters);
 }
 
 /* A cancelled call sends nothing more, except a release, which the application cannot repeat. */

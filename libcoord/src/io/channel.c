@@ -481,11 +481,11 @@ bool stream_is_local(struct stream *s)
     return local;
 }
 
-enum way_reach stream_reach(struct stream *s)
+enum route_reach stream_reach(struct stream *s)
 {
     struct channel *c = s->channel;
     pthread_mutex_lock(&c->mutex);
-    enum way_reach reach = is_connected(c) ? REACH_SOCKET : REACH_NOTHING;
+    enum route_reach reach = is_connected(c) ? REACH_SOCKET : REACH_NOTHING;
     if (c->h2.ready)
         reach = REACH_SERVER;
     else if (reach == REACH_SOCKET && is_local(c))

@@ -9,7 +9,7 @@
 #include <semaphore.h>
 
 #include "libcoord/src/io/h2.h"
-#include "libcoord/src/search/way.h"
+#include "libcoord/src/search/route.h"
 
 struct channel;
 struct conn;
@@ -51,7 +51,7 @@ uint32_t stream_member(const struct stream *s);
 unsigned stream_cause(const struct stream *s);
 /* Likewise: the gRPC status from the server, or 0. */
 int stream_status(const struct stream *s);
-enum way_reach stream_reach(struct stream *s);
+enum route_reach stream_reach(struct stream *s);
 /* Of a stream that has ended: no server of the cell has acted on it. */
 bool stream_was_declined(struct stream *s);
 /* Whether its channel has ever been ready. */

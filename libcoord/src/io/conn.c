@@ -97,7 +97,7 @@ struct client_search *search_enter(struct coord_client *client)
     search_set_scarce(s, atomic_load(&engine_scarce_until_ns));
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
         struct conn *c = conn_of(r);
-        for (uint32_t slot = 0; slot <= (r->spares.are_wanted ? SEARCH_SPARES_MAX : 0); slot++)
+        for (uint32_t slot = 0; slot <= (r->hedges.are_wanted ? SEARCH_HEDGES_MAX : 0); slot++)
             if (c->channels[slot] != NULL)
                 channel_describe(c->channels[slot], &r->connections[slot]);
         if (r->is_proxy && c->channels[0] != NULL)
@@ -109,10 +109,10 @@ struct client_search *search_enter(struct coord_client *client)
 void search_leave(struct coord_client *client)
 {
     struct client_search *s = &client->search;
-    bool wants_spares = false;
+    bool wants_hedges = false;
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
-        wants_spares |= r->spares.are_wanted;
-    atomic_store_explicit(&client->awaits_channels, wants_spares, memory_order_relaxed);
+        wants_hedges |= r->hedges.are_wanted;
+    atomic_store_explicit(&client->awaits_channels, wants_hedges, memory_order_relaxed);
     carry_out(client);
     if (!s->is_closed)
         timer_set(&client->search_timer, search_wake_at(s));
@@ -234,7 +234,7 @@ static struct stream *open_stream(struct conn *c, const char *forward,
     return stream_open(c->channels[0], calls, owner, metadata);
 }
 
-struct stream *conn_open_way(const struct way *w, const struct stream_calls *calls, void *owner)
+struct stream *conn_open_route(const struct route *w, const struct stream_calls *calls, void *owner)
 {
     char member[16] = "leader";
     if (w->is_forwarded && w->member != 0)

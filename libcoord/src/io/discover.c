@@ -257,7 +257,7 @@ void discover_begin(struct coord_client *c, int64_t deadline_ns)
     d->search = (struct unary_search){.deadline_ns = deadline_ns,
                                       .patience_ms = ASK_WAIT_MS,
                                       .refuses = is_no_member,
-                                      .way = WAY_ADDRESS};
+                                      .route = ROUTE_ADDRESS};
     begin_round(d);
 }
 

@@ -63,7 +63,7 @@ static const struct stream_calls session_stream_calls;
 /* Nothing but a redirect has come on the stream, and the session still has its turn. */
 static bool begins(const struct coord_session *s)
 {
-    return s->stream != NULL && s->way.begins;
+    return s->stream != NULL && s->route.begins;
 }
 
 static void drop(struct coord_session *s)
@@ -76,8 +76,8 @@ static void drop(struct coord_session *s)
     struct client_search *search = search_lock(s->client);
     /* s->state is told only behind this. */
     if (client_session_state(s->pure) != CLIENT_SESSION_ENDED && !s->closed)
-        search_forget_leader(search, s->way.target);
-    way_end(&s->way);
+        search_forget_leader(search, s->route.target);
+    route_end(&s->route);
     search_leave(s->client);
 }
 
@@ -93,10 +93,10 @@ static void make_stream(struct coord_session *s)
     if (!turn_take(s))
         return;
     (void)search_enter(s->client);
-    s->way.kind = WAY_SESSION;
-    way_begin(&s->way, &s->target->remote);
-    s->stream = conn_open_way(&s->way, &session_stream_calls, session_ref(s));
-    s->alone = s->way.is_alone && conn_of(s->way.server)->keepalive == NULL;
+    s->route.kind = ROUTE_SESSION;
+    route_begin(&s->route, &s->target->remote);
+    s->stream = conn_open_route(&s->route, &session_stream_calls, session_ref(s));
+    s->alone = s->route.is_alone && conn_of(s->route.server)->keepalive == NULL;
     search_leave(s->client);
     s->link_made = true;
 }
@@ -130,7 +130,7 @@ static void obey(struct coord_session *s, const struct client_effect *e)
 {
     if (e->silent_since_ns != 0 && s->stream != NULL) {
         (void)search_enter(s->client);
-        way_silent(&s->way, e->silent_since_ns);
+        route_silent(&s->route, e->silent_since_ns);
         search_leave(s->client);
     }
     if (e->kind == CLIENT_EFFECT_CONNECT)
@@ -140,7 +140,7 @@ static void obey(struct coord_session *s, const struct client_effect *e)
     else if (e->kind == CLIENT_EFFECT_SEND && s->stream != NULL && e->link == s->link)
         stream_send(s->stream, buffer_slice(&e->bytes));
     else if (e->kind == CLIENT_EFFECT_KEEPALIVE && s->stream != NULL)
-        conn_beat(conn_of(s->way.server), buffer_slice(&e->bytes));
+        conn_beat(conn_of(s->route.server), buffer_slice(&e->bytes));
 }
 
 static bool next(struct coord_session *s, struct client_event *ret)
@@ -151,8 +151,8 @@ static bool next(struct coord_session *s, struct client_event *ret)
         .kind = s->link_made ? CLIENT_EVENT_LINK_UP : CLIENT_EVENT_LINK_DOWN,
         .link = s->link,
         .alone = s->alone,
-        .proxied = s->link_made && s->way.is_proxied,
-        .address = s->link_made && s->way.is_by_standby ? s->way.server->address : NULL,
+        .proxied = s->link_made && s->route.is_proxied,
+        .address = s->link_made && s->route.is_by_standby ? s->route.server->address : NULL,
     };
     s->link_made = s->link_failed = false;
     return true;
@@ -160,20 +160,20 @@ static bool next(struct coord_session *s, struct client_event *ret)
 
 static void lose_stream(struct coord_session *s, const char *why)
 {
-    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->way.server->address, why);
+    (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->route.server->address, why);
     leave(s);
     session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
 }
 
-static void follow_verdict(struct coord_session *s, enum way_verdict verdict, const char *why)
+static void follow_verdict(struct coord_session *s, enum route_verdict verdict, const char *why)
 {
     struct client_event again = {.kind = CLIENT_EVENT_LINK_DOWN,
                                  .link = s->link,
                                  .again = true,
-                                 .address = s->way.target->address};
-    if (verdict == WAY_AGAIN)
+                                 .address = s->route.target->address};
+    if (verdict == ROUTE_AGAIN)
         session_step(s, &again);
-    else if (verdict == WAY_FAILS)
+    else if (verdict == ROUTE_FAILS)
         lose_stream(s, why);
 }
 
@@ -185,14 +185,14 @@ static void tick(struct coord_session *s)
         return;
     }
     (void)search_enter(s->client);
-    enum way_verdict verdict = way_tick(&s->way, stream_reach(s->stream));
+    enum route_verdict verdict = route_tick(&s->route, stream_reach(s->stream));
     search_leave(s->client);
     follow_verdict(s, verdict, stream_overdue(s->stream));
 }
 
 static int64_t wake_at(const struct coord_session *s)
 {
-    return s->stream != NULL ? s->way.wake_ns : NEVER_NS;
+    return s->stream != NULL ? s->route.wake_ns : NEVER_NS;
 }
 
 static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
@@ -200,7 +200,7 @@ static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
     bool stands = s->stream != NULL && !begins(s);
     if (stands)
         (void)snprintf(ret, DETAIL_BYTES, "the leader at %.200s did not answer in time",
-                       s->way.target->address);
+                       s->route.target->address);
     else
         unreached_explain(s->client, s->why, ret);
     return stands;
@@ -210,18 +210,18 @@ static void follow(struct coord_session *s)
 {
     bool is_dead_end = s->out.named_leader != NULL && s->out.named_leader[0] == '\0' && begins(s);
     bool attaches = s->out.attached && s->stream != NULL;
-    bool is_over = s->way.has_lease && client_session_state(s->pure) >= CLIENT_SESSION_EXPIRED;
-    if (!is_dead_end && !attaches && !is_over && s->out.looks_out == s->way.looks_out)
+    bool is_over = s->route.has_lease && client_session_state(s->pure) >= CLIENT_SESSION_EXPIRED;
+    if (!is_dead_end && !attaches && !is_over && s->out.looks_out == s->route.looks_out)
         return;
     struct client_search *search = search_enter(s->client);
     if (is_dead_end)
-        way_dead_end(&s->way);
+        route_dead_end(&s->route);
     if (attaches)
-        way_attached(&s->way, &(struct way_lease){.term = client_session_term(s->pure),
+        route_attached(&s->route, &(struct route_lease){.term = client_session_term(s->pure),
                                                   .sessions_count = s->out.sessions_count});
-    way_look_out(search, &s->way, s->out.looks_out);
+    route_look_out(search, &s->route, s->out.looks_out);
     if (is_over)
-        way_close(search, &s->way);
+        route_close(search, &s->route);
     search_leave(s->client);
     if (attaches)
         turn_over(s);
@@ -391,7 +391,7 @@ static void step(struct coord_session *s, struct client_event *event)
     if (s->out.epoch != 0)
         client_raise_epoch(s->client, s->out.epoch);
     if (s->out.outdated && s->stream != NULL)
-        unreached_note_outdated(conn_of(s->way.server), s->why);
+        unreached_note_outdated(conn_of(s->route.server), s->why);
     publish_id(s);
     if (s->out.throttled != NULL) {
         free(s->throttled);
@@ -402,7 +402,7 @@ static void step(struct coord_session *s, struct client_event *event)
         client_learn_list(s->client, s->out.members);
         witness_update_endpoints(s->witness, s->client);
     }
-    if (s->out.named_leader != NULL && (!s->way.is_forwarded || s->out.named_leader[0] != '\0'))
+    if (s->out.named_leader != NULL && (!s->route.is_forwarded || s->out.named_leader[0] != '\0'))
         unreached_note_leader(s->client, s->out.named_leader);
     set_renews(s, s->out.renews);
     s->transport->follow(s);
@@ -507,7 +507,7 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
     s->calls.to_wake = &answered;
     if (s->stream == stream) {
         (void)search_lock(s->client);
-        way_heard(&s->way);
+        route_heard(&s->route);
         search_unlock(s->client);
         struct client_event event = {.kind = CLIENT_EVENT_MESSAGE, .link = s->link, .bytes = bytes};
         drop_obsolete_timer(s);
@@ -522,17 +522,17 @@ static void stream_message(void *owner, struct stream *stream, struct slice byte
 
 static void take_end(struct coord_session *s, enum h2_outcome outcome, const char *why)
 {
-    struct conn *server = conn_of(s->way.server);
-    enum way_verdict verdict = WAY_FAILS;
+    struct conn *server = conn_of(s->route.server);
+    enum route_verdict verdict = ROUTE_FAILS;
     if (outcome != H2_OK)
         unreached_note_failure(server, why, stream_cause(s->stream));
     if (outcome == H2_UNAUTHENTICATED)
-        conn_refused(server, s->way.connection, why);
+        conn_refused(server, s->route.connection, why);
     (void)search_enter(s->client);
     if (outcome != H2_UNAUTHENTICATED && begins(s))
-        way_dead_end(&s->way);
+        route_dead_end(&s->route);
     if (stream_was_declined(s->stream))
-        verdict = way_declined(&s->way, stream_cause(s->stream) == CAUSE_OUTDATED);
+        verdict = route_declined(&s->route, stream_cause(s->stream) == CAUSE_OUTDATED);
     search_leave(s->client);
     follow_verdict(s, verdict, outcome != H2_OK ? why : "not the leader");
 }
@@ -540,7 +540,7 @@ static void take_end(struct coord_session *s, enum h2_outcome outcome, const cha
 static bool is_superseded(struct coord_session *s)
 {
     (void)search_lock(s->client);
-    bool superseded = begins(s) && way_is_superseded(&s->way);
+    bool superseded = begins(s) && route_is_superseded(&s->route);
     search_unlock(s->client);
     return superseded;
 }
@@ -577,7 +577,7 @@ static void redirect_all(struct coord_client *c, const char *address, struct con
             return;
         after = s->id;
         pthread_mutex_lock(&s->mutex);
-        if (s->stream != NULL && s->way.server == &from->remote) {
+        if (s->stream != NULL && s->route.server == &from->remote) {
             struct client_event event = {
                 .kind = CLIENT_EVENT_KEEPALIVE, .status = ERR_NOT_LEADER, .address = address};
             session_step(s, &event);
@@ -623,7 +623,7 @@ bool session_abandon(struct coord_session *s)
     set_renews(s, false);
     if (has_link(s))
         s->transport->obey(s, &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
-    way_close(search_enter(s->client), &s->way);
+    route_close(search_enter(s->client), &s->route);
     search_leave(s->client);
     pthread_mutex_lock(&s->client->mutex);
     if (s->id != 0)

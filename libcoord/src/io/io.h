@@ -169,7 +169,7 @@ struct conn {
     struct lookup *lookup; /* owned; NULL unless the address has a host name */
     /* client.search_mutex. The channels and streams are owned, or NULL. */
     struct remote remote;
-    struct channel *channels[1 + SEARCH_SPARES_MAX]; /* as in remote.connections */
+    struct channel *channels[1 + SEARCH_HEDGES_MAX]; /* as in remote.connections */
     struct stream *errands[ERRANDS_COUNT];
     struct stream *keepalive;
     int64_t keepalive_ended_ns;
@@ -196,8 +196,8 @@ void search_leave(struct coord_client *client);
  * for a step that gives no order. */
 struct client_search *search_lock(struct coord_client *client);
 void search_unlock(struct coord_client *client);
-/* Within a step: opens the stream of a way that has just begun. */
-struct stream *conn_open_way(const struct way *w, const struct stream_calls *calls, void *owner);
+/* Within a step: opens the stream of a route that has just begun. */
+struct stream *conn_open_route(const struct route *w, const struct stream_calls *calls, void *owner);
 /* Within a step: carries out SEARCH_BEGIN_ERRAND. */
 void errand_begin(struct conn *c, const struct search_order *order);
 

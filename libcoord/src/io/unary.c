@@ -22,13 +22,13 @@ enum {
 struct leg {
     struct unary *unary;
     struct conn *conn; /* NULL: the address is none */
-    struct way way;
+    struct route route;
     struct stream *stream; /* owned; NULL unless it is under way */
     int64_t begun_ns;
     int64_t deadline_ns;
     uint32_t sends_count, member;
     bool has_answer;
-    bool is_cut_short; /* by WAY_FAILS */
+    bool is_cut_short; /* by ROUTE_FAILS */
     struct buffer answer;
 };
 
@@ -49,7 +49,7 @@ struct unary {
     struct unary_found *found;
 
     pthread_mutex_t mutex;
-    struct way dead_end; /* through a proxy that has been of no use; or its server is NULL */
+    struct route dead_end; /* through a proxy that has been of no use; or its server is NULL */
     bool was_forwarded;
     bool planned; /* `legs` is filled */
     uint32_t legs_count, begun_count, ended_count;
@@ -114,13 +114,13 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
 
 static bool finds_cell(const struct unary *u)
 {
-    return u->search.way == WAY_ADDRESS;
+    return u->search.route == ROUTE_ADDRESS;
 }
 
 static void note_dead_end(const struct leg *l)
 {
-    if (l->way.is_proxied)
-        l->unary->dead_end = l->way;
+    if (l->route.is_proxied)
+        l->unary->dead_end = l->route;
 }
 
 static void note_turned_away(const struct leg *l)
@@ -128,11 +128,11 @@ static void note_turned_away(const struct leg *l)
     if (l->unary->found != NULL)
         l->unary->found->turned_away_count++;
     (void)search_lock(l->unary->client);
-    way_turned_away(&l->way);
+    route_turned_away(&l->route);
     search_unlock(l->unary->client);
 }
 
-/* Ends a step of the search in which the leg's way has begun. */
+/* Ends a step of the search in which the leg's route has begun. */
 static void leg_send(struct leg *l)
 {
     static const char method[] = "/coord.v1.Coord/Execute";
@@ -146,13 +146,13 @@ static void leg_send(struct leg *l)
         .method = "/coord.v1.Coord/ExecuteAt", .message = on_message, .end = on_end};
     struct unary *u = l->unary;
     const struct stream_calls *calls = &plain[u->for_any_cell];
-    if (l->way.is_forwarded)
+    if (l->route.is_forwarded)
         calls = &forwarded;
     else if (u->asks_status && u->client->is_short_lived)
         calls = &early;
     atomic_fetch_add(&u->references, 1);
     l->sends_count++;
-    l->stream = conn_open_way(&l->way, calls, l);
+    l->stream = conn_open_route(&l->route, calls, l);
     search_leave(u->client);
     stream_send(l->stream, buffer_slice(&u->request));
 }
@@ -169,37 +169,37 @@ static void leg_drop(struct leg *l)
     if (l->stream == NULL)
         return;
     drop_stream(l);
-    way_look_out(search_lock(l->unary->client), &l->way, false);
-    way_end(&l->way);
+    route_look_out(search_lock(l->unary->client), &l->route, false);
+    route_end(&l->route);
     search_leave(l->unary->client);
 }
 
-/* Takes the first way, or the better one after WAY_AGAIN. */
-static void leg_take_way(struct leg *l)
+/* Takes the first route, or the better one after ROUTE_AGAIN. */
+static void leg_take_route(struct leg *l)
 {
     drop_stream(l);
     l->sends_count = 0;
     (void)search_enter(l->unary->client);
-    way_end(&l->way);
-    way_begin(&l->way, &l->conn->remote);
+    route_end(&l->route);
+    route_begin(&l->route, &l->conn->remote);
     leg_send(l);
 }
 
-/* After the end of its stream. False if there is no other way. */
-static bool leg_tries_other_way(struct leg *l, const char *why)
+/* After the end of its stream. False if there is no other route. */
+static bool leg_tries_other_route(struct leg *l, const char *why)
 {
     if (!stream_was_declined(l->stream))
         return false;
     (void)search_enter(l->unary->client);
-    enum way_verdict verdict = way_declined(&l->way, stream_cause(l->stream) == CAUSE_OUTDATED);
+    enum route_verdict verdict = route_declined(&l->route, stream_cause(l->stream) == CAUSE_OUTDATED);
     search_leave(l->unary->client);
-    if (verdict != WAY_AGAIN)
+    if (verdict != ROUTE_AGAIN)
         return false;
-    if (l->way.is_forwarded)
+    if (l->route.is_forwarded)
         note_dead_end(l);
     else
         unreached_note_failure(l->conn, why, stream_cause(l->stream));
-    leg_take_way(l);
+    leg_take_route(l);
     return true;
 }
 
@@ -262,7 +262,7 @@ static bool leg_explains_failure(const struct leg *l, unsigned cause)
 {
     if (cause == CAUSE_NO_ANSWER && (l->is_cut_short || now_ns() >= l->unary->search.deadline_ns))
         return !unreached_has_failure(l->conn);
-    return !l->way.is_forwarded || l->stream == NULL ||
+    return !l->route.is_forwarded || l->stream == NULL ||
            stream_status(l->stream) != STATUS_UNIMPLEMENTED;
 }
 
@@ -270,18 +270,18 @@ static bool leg_explains_failure(const struct leg *l, unsigned cause)
 static void leg_end(struct leg *l, const char *failure, unsigned cause)
 {
     struct unary *u = l->unary;
-    if (way_seeks_leader(u->search.way)) {
+    if (route_seeks_leader(u->search.route)) {
         /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only a search seeks the leader */
-        u->found->way = l->way;
+        u->found->route = l->route;
         u->found->is_unseen |= !stream_has_server(l->stream);
     }
     (void)search_lock(u->client);
     if (failure == NULL)
-        way_answered(&l->way);
+        route_answered(&l->route);
     else if (l->conn != NULL)
         remote_failed(&l->conn->remote);
     search_leave(u->client);
-    u->was_forwarded |= failure == NULL && l->way.is_forwarded;
+    u->was_forwarded |= failure == NULL && l->route.is_forwarded;
     if (failure != NULL && l->conn != NULL && leg_explains_failure(l, cause))
         unreached_note_failure(l->conn, failure, cause);
     if (u->replies != NULL) {
@@ -312,21 +312,21 @@ static void leg_end(struct leg *l, const char *failure, unsigned cause)
 
 static void leg_refused(struct leg *l, const char *why)
 {
-    conn_refused(conn_of(l->way.server), l->way.connection, why);
+    conn_refused(conn_of(l->route.server), l->route.connection, why);
     if (l->unary->found != NULL)
         l->unary->found->refusals_count++;
 }
 
-/* The stream has ended without an answer, and there is no other way. */
+/* The stream has ended without an answer, and there is no other route. */
 static void leg_failed(struct leg *l, enum h2_outcome outcome, const char *why)
 {
     struct unary *u = l->unary;
-    bool has_server = stream_has_server(l->stream), seeks = way_seeks_leader(u->search.way);
+    bool has_server = stream_has_server(l->stream), seeks = route_seeks_leader(u->search.route);
     if (outcome == H2_UNAUTHENTICATED) {
         leg_refused(l, why);
     } else if (seeks) {
         (void)search_enter(u->client);
-        way_dead_end(&l->way);
+        route_dead_end(&l->route);
         search_leave(u->client);
     } else if (has_server) {
         note_dead_end(l);
@@ -340,12 +340,12 @@ static void leg_failed(struct leg *l, enum h2_outcome outcome, const char *why)
 static void leg_tick(struct leg *l)
 {
     (void)search_enter(l->unary->client);
-    enum way_verdict verdict = way_tick(&l->way, stream_reach(l->stream));
+    enum route_verdict verdict = route_tick(&l->route, stream_reach(l->stream));
     search_leave(l->unary->client);
-    l->is_cut_short = verdict == WAY_FAILS;
-    if (verdict == WAY_AGAIN)
-        leg_take_way(l);
-    else if (verdict == WAY_FAILS)
+    l->is_cut_short = verdict == ROUTE_FAILS;
+    if (verdict == ROUTE_AGAIN)
+        leg_take_route(l);
+    else if (verdict == ROUTE_FAILS)
         leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
 }
 
@@ -355,10 +355,10 @@ static void leg_begin(struct unary *u, int64_t now)
     l->unary = u;
     l->begun_ns = now;
     l->deadline_ns = ns_min(u->search.deadline_ns, deadline_of(u->search.patience_ms));
-    l->way.kind = u->search.way;
+    l->route.kind = u->search.route;
     u->next_ns = now + u->interval_ns;
     if (l->conn != NULL)
-        leg_take_way(l);
+        leg_take_route(l);
     else
         leg_end(l, "invalid server address", 0);
 }
@@ -379,9 +379,9 @@ static int64_t leg_overdue_at(const struct leg *l)
 static void leg_time_out(struct leg *l)
 {
     (void)search_enter(l->unary->client);
-    way_timed_out(&l->way);
+    route_timed_out(&l->route);
     search_leave(l->unary->client);
-    if (way_seeks_leader(l->way.kind))
+    if (route_seeks_leader(l->route.kind))
         l->unary->found->is_silent = true;
     leg_end(l, stream_overdue(l->stream), CAUSE_NO_ANSWER);
 }
@@ -396,14 +396,14 @@ static int64_t leg_look_out(struct leg *l, int64_t now)
     if (now < at_ns)
         return at_ns;
     struct client_search *search = search_enter(u->client);
-    way_look_out(search, &l->way, true);
+    route_look_out(search, &l->route, true);
     u->found->term = search->term;
-    if (search->term > u->search.after_term && search->term_leader != l->way.target)
+    if (search->term > u->search.after_term && search->term_leader != l->route.target)
         u->found->successor = search->term_leader->address;
-    u->found->is_superseded = way_is_superseded(&l->way);
+    u->found->is_superseded = route_is_superseded(&l->route);
     search_leave(u->client);
     if (u->found->successor != NULL || u->found->is_superseded) {
-        u->found->way = l->way;
+        u->found->route = l->route;
         reason_add(u->found->why, l->conn->text, stream_overdue(l->stream));
         leg_drop(l);
         u->ended_count++;
@@ -462,16 +462,16 @@ static int64_t advance(struct unary *u)
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++) {
         if (l->stream != NULL && leg_overdue_at(l) <= now)
             leg_time_out(l);
-        else if (l->stream != NULL && l->way.wake_ns <= now)
+        else if (l->stream != NULL && l->route.wake_ns <= now)
             leg_tick(l);
     }
     while (u->begun_count < u->legs_count && u->next_ns <= now)
         leg_begin(u, now);
-    if (u->search.way == WAY_READ && u->legs[0].stream != NULL)
+    if (u->search.route == ROUTE_READ && u->legs[0].stream != NULL)
         at_ns = leg_look_out(&u->legs[0], now);
     for (struct leg *l = u->legs; l < u->legs + u->begun_count; l++)
         if (l->stream != NULL)
-            at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->way.wake_ns));
+            at_ns = ns_min(at_ns, ns_min(leg_overdue_at(l), l->route.wake_ns));
     if (u->begun_count < u->legs_count)
         at_ns = ns_min(at_ns, u->next_ns);
     return u->ended_count < u->legs_count ? at_ns : 0;
@@ -548,12 +548,12 @@ static void on_end(void *owner, struct stream *stream, enum h2_outcome outcome, 
     struct unary *u = l->unary;
     pthread_mutex_lock(&u->mutex);
     if (l->stream != stream ||
-        (outcome != H2_OK && outcome != H2_REFUSED && leg_tries_other_way(l, why))) {
+        (outcome != H2_OK && outcome != H2_REFUSED && leg_tries_other_route(l, why))) {
         pthread_mutex_unlock(&u->mutex);
     } else if (outcome == H2_REFUSED && l->sends_count < SENDS_MAX) {
         drop_stream(l);
         (void)search_enter(u->client);
-        way_renew(&l->way);
+        route_renew(&l->route);
         leg_send(l);
         pthread_mutex_unlock(&u->mutex);
     } else {
@@ -605,7 +605,7 @@ static struct unary *begin(struct unary *u, struct coord_client *client,
         u->for_any_cell = request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS ||
                           request == unary_any_status_request();
         if (request->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_FOUND)
-            u->search.way = WAY_ADDRESS;
+            u->search.route = ROUTE_ADDRESS;
         u->asks_status = request == unary_status_request();
         size_t length = coord__v1__execute_request__get_packed_size(request);
         coord__v1__execute_request__pack(request, buffer_extend(&u->request, length));
@@ -636,7 +636,7 @@ struct unary *unary_until_begin(struct coord_client *client,
     CHECK(count <= SERVERS_MAX);
     u->suffices = suffices;
     /* A survey reports who answers at a mapped address. */
-    u->search.way = suffices != NULL ? WAY_ADDRESS : count > 1 ? WAY_SURVEY : WAY_MEMBER;
+    u->search.route = suffices != NULL ? ROUTE_ADDRESS : count > 1 ? ROUTE_SURVEY : ROUTE_MEMBER;
     u->replies = replies;
     u->search.patience_ms = timeout_ms > 0 ? timeout_ms : 0;
     u->search.deadline_ns = deadline_of(u->search.patience_ms);

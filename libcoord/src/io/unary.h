@@ -5,7 +5,7 @@
 #define LIBCOORD_UNARY_H
 
 #include "libcoord/src/io/reason.h"
-#include "libcoord/src/search/way.h"
+#include "libcoord/src/search/route.h"
 #include "libcoord/src/session/session.h"
 
 struct conn;
@@ -38,15 +38,15 @@ struct unary_search {
     /* Returns NULL if the answer is acceptable, else the reason. Without it, any is. */
     const char *(*refuses)(const Coord__V1__Answer *answer);
     const char *only; /* the one address to ask instead of the endpoints, or NULL */
-    /* WAY_ADDRESS is for finding the cell, so it does not wait for that. The kinds that seek the
+    /* ROUTE_ADDRESS is for finding the cell, so it does not wait for that. The kinds that seek the
      * leader need `only`. */
-    enum way_kind way;
-    uint64_t after_term; /* WAY_READ ends in silence if another server leads in a later term */
+    enum route_kind route;
+    uint64_t after_term; /* ROUTE_READ ends in silence if another server leads in a later term */
 };
 struct unary_found {
     Coord__V1__Answer *answer;  /* to be freed; NULL if there was none */
     const char *address;        /* of the server that answered; valid until the client closes */
-    bool is_local;              /* with WAY_ADDRESS: as from stream_is_local */
+    bool is_local;              /* with ROUTE_ADDRESS: as from stream_is_local */
     char why[DETAIL_BYTES];     /* if there was none */
     unsigned cause;             /* of all calls that failed */
     uint32_t refusals_count;    /* calls that ended as H2_UNAUTHENTICATED */
@@ -56,7 +56,7 @@ struct unary_found {
     uint32_t turned_away_count; /* calls that a server has refused, for whatever reason */
 
     /* For a call that seeks the leader. */
-    struct way way;        /* its server is NULL if nobody was asked */
+    struct route route;        /* its server is NULL if nobody was asked */
     uint64_t term;         /* the last that the call has heard of, or 0 */
     const char *successor; /* the leader of that term, if the call has ended for it; or NULL */
     bool is_superseded;    /* the call has ended for a better connection */

@@ -1,7 +1,7 @@
 /* sessionless.c - sends the requests of a handle without a session to the leader, one by one.
  *
  * A request finds the leader as a session's Open does: search/leader_search.h chooses the servers
- * and the pauses, and search/way.h the way to each. A lookout ends the wait for a silent leader.
+ * and the pauses, and search/route.h the route to each. A lookout ends the wait for a silent leader.
  * The client remembers the leader for later requests and sessions.
  *
  * A read can be repeated, so it goes to each server itself. A write follows a status request that
@@ -78,7 +78,7 @@ static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *
         .patience_ms = c->client->is_short_lived
                            ? TRANSFER_MS_MAX
                            : ns_max(silence_ms, client_patience_ms(c->client)),
-        .way = q->asks_status || !q->writes ? WAY_READ : WAY_WRITE,
+        .route = q->asks_status || !q->writes ? ROUTE_READ : ROUTE_WRITE,
         .after_term = q->term,
     };
     return call_ask_first(c, request, at, answered);
@@ -147,18 +147,18 @@ static coord_error repeat(struct call *c, coord_error e)
 
 /* ---- outcomes ---- */
 
-static void note_leader(struct call *c, const struct way *way)
+static void note_leader(struct call *c, const struct route *route)
 {
     (void)search_lock(c->client);
-    way_leads(way);
+    route_leads(route);
     search_leave(c->client);
 }
 
-static void note_no_leader(struct call *c, const struct way *way, bool is_dead_end)
+static void note_no_leader(struct call *c, const struct route *route, bool is_dead_end)
 {
-    search_forget_leader(search_enter(c->client), way->target);
+    search_forget_leader(search_enter(c->client), route->target);
     if (is_dead_end)
-        way_dead_end(way);
+        route_dead_end(route);
     search_leave(c->client);
 }
 
@@ -174,10 +174,10 @@ static coord_error unanswered(struct call *c, const struct unary_found *found)
         return give_up(c);
     if (found->is_superseded)
         return attempt(c);
-    note_no_leader(c, &found->way, false);
+    note_no_leader(c, &found->route, false);
     if (found->successor != NULL && leader_search_move(&q->search, found->successor, false))
         return attempt(c);
-    bool proxied = found->way.is_proxied;
+    bool proxied = found->route.is_proxied;
     if (found->is_silent)
         leader_search_timed_out(&q->search, proxied && found->is_unseen);
     int64_t avoid_ms = found->is_silent && !proxied
@@ -186,26 +186,26 @@ static coord_error unanswered(struct call *c, const struct unary_found *found)
     return go_on(c, leader_search_lost(&q->search, now_ns(), avoid_ms));
 }
 
-static coord_error redirected(struct call *c, const struct way *way, const char *address)
+static coord_error redirected(struct call *c, const struct route *route, const char *address)
 {
     const char *leader;
     bool has_next = leader_search_redirect(&c->sessionless->search, now_ns(), address,
-                                           way->is_proxied, &leader);
-    note_no_leader(c, way, leader[0] == '\0');
-    if (!way->is_forwarded || leader[0] != '\0')
+                                           route->is_proxied, &leader);
+    note_no_leader(c, route, leader[0] == '\0');
+    if (!route->is_forwarded || leader[0] != '\0')
         unreached_note_leader(c->client, leader);
     return go_on(c, has_next);
 }
 
-static coord_error status_answered(struct call *c, const struct way *way,
+static coord_error status_answered(struct call *c, const struct route *route,
                                    const Coord__V1__Answer *a)
 {
     if (member_is_no_leader(a) != NULL)
-        return redirected(c, way,
+        return redirected(c, route,
                           a->body_case == COORD__V1__ANSWER__BODY_MEMBER
                               ? status_leader_address(a->member)
                               : NULL);
-    note_leader(c, way);
+    note_leader(c, route);
     return is_overdue(c) ? give_up(c) : send_request(c, true);
 }
 
@@ -232,18 +232,18 @@ static coord_error answered(struct call *c, coord_error e)
     if (a == NULL)
         return unanswered(c, found);
     if (q->asks_status)
-        return status_answered(c, &found->way, a);
+        return status_answered(c, &found->route, a);
     switch (client_status_of(a)) {
     case ERR_NOT_LEADER:
         if (q->sends_left == 0 || is_overdue(c))
-            return redirected(c, &found->way, a->message);
+            return redirected(c, &found->route, a->message);
         q->sends_left--;
         return send_request(c, true);
     case ERR_THROTTLED:
     case ERR_UNAVAILABLE:
         return put_off(c, a);
     default:
-        note_leader(c, &found->way);
+        note_leader(c, &found->route);
         return call_take_answer(c, a, c->take);
     }
 }

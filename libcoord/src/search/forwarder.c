@@ -44,7 +44,7 @@ void forwarder_not_needed(struct remote *r)
         s->forwarder = NULL;
 }
 
-bool forwarder_is_only_way(const struct remote *r)
+bool forwarder_is_only_route(const struct remote *r)
 {
     return r->is_proxy && r->search->members_until_ns != 0;
 }
@@ -57,25 +57,25 @@ bool forwarder_hides(const struct remote *member)
 
 /* ---- choosing ---- */
 
-static bool can_be_forwarded_to(const struct remote *member, enum way_kind kind)
+static bool can_be_forwarded_to(const struct remote *member, enum route_kind kind)
 {
     const struct client_search *s = member->search;
     if (!s->has_cell || s->is_byzantine || member->is_proxy)
         return false;
-    if (!way_seeks_leader(kind))
+    if (!route_seeks_leader(kind))
         return member->member != 0;
     return forwarder_is_used(s) || member == s->named_leader;
 }
 
-/* It stands, and a spare replaces a connection to it that is of no use. */
+/* It stands, and a hedge replaces a connection to it that is of no use. */
 static bool is_only_balancer(const struct remote *r)
 {
-    return r->search->given_count == 1 && forwarder_is_only_way(r) && r->broke_ns <= r->heard_ns;
+    return r->search->given_count == 1 && forwarder_is_only_route(r) && r->broke_ns <= r->heard_ns;
 }
 
 /* Whoever seeks the leader goes on to other addresses, and so takes no forwarder that has just
  * failed. */
-struct remote *forwarder_choose(struct remote *member, enum way_kind kind)
+struct remote *forwarder_choose(struct remote *member, enum route_kind kind)
 {
     struct client_search *s = member->search;
     struct remote *best = NULL, *last = s->forwarder;
@@ -86,17 +86,17 @@ struct remote *forwarder_choose(struct remote *member, enum way_kind kind)
             r->heard_ns > r->forwarded_ns && !remote_failed_lately(r) && r->keeps_identity)
             best = r;
     if (best == NULL && last != NULL && last != member &&
-        (!way_seeks_leader(kind) || is_only_balancer(last)))
+        (!route_seeks_leader(kind) || is_only_balancer(last)))
         return last;
     return best;
 }
 
-struct remote *forwarder_remembered(struct remote *member, enum way_kind kind)
+struct remote *forwarder_remembered(struct remote *member, enum route_kind kind)
 {
     const struct remote *last = member->search->forwarder;
     if (member->forwarded_ns > member->heard_ns)
         probe_begin(member);
-    else if (member->heard_ns != 0 || last == NULL || !forwarder_is_only_way(last))
+    else if (member->heard_ns != 0 || last == NULL || !forwarder_is_only_route(last))
         return member->is_mapped ? member : NULL;
     return forwarder_choose(member, kind);
 }

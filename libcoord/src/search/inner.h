@@ -1,8 +1,8 @@
-/* inner.h - what the files of the search share. Others use search.h and way.h. */
+/* inner.h - what the files of the search share. Others use search.h and route.h. */
 #ifndef LIBCOORD_SEARCH_INNER_H
 #define LIBCOORD_SEARCH_INNER_H
 
-#include "libcoord/src/search/way.h"
+#include "libcoord/src/search/route.h"
 
 /* search.c */
 struct search_order *search_order(struct remote *r, enum search_order_kind kind);
@@ -30,21 +30,21 @@ void remote_led(struct remote *r, uint32_t connection);
 struct search_order *remote_begin_errand(struct remote *r, enum errand errand);
 void remote_end_errand(struct remote *r, enum errand errand);
 
-/* spares.c */
+/* hedges.c */
 /* The first one is dialled at that time. */
-void spares_want(struct remote *r, int64_t from_ns);
-/* A stream begins. Spares follow if its connection does not answer soon. */
-void spares_back_up(struct remote *r);
+void hedges_want(struct remote *r, int64_t from_ns);
+/* A stream begins. Hedges follow if its connection does not answer soon. */
+void hedges_back_up(struct remote *r);
 /* Returns the time between two attempts to connect to this proxy. */
-int64_t spares_interval_ns(const struct remote *r);
-void spares_tick(struct remote *r);
-void spares_stop(struct remote *r);
+int64_t hedges_interval_ns(const struct remote *r);
+void hedges_tick(struct remote *r);
+void hedges_stop(struct remote *r);
 
 /* forwarder.c */
 /* The forwarder to take at once; NULL: the member's own address. */
-struct remote *forwarder_remembered(struct remote *member, enum way_kind kind);
+struct remote *forwarder_remembered(struct remote *member, enum route_kind kind);
 /* The server that was heard last, if the member can be reached through one. */
-struct remote *forwarder_choose(struct remote *member, enum way_kind kind);
+struct remote *forwarder_choose(struct remote *member, enum route_kind kind);
 /* `was_needed`: the member's own address has failed, or is probably out of reach. */
 void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed);
 /* The client has a proxy among its endpoints, or has needed a forwarder. */
@@ -54,7 +54,7 @@ int64_t forwarder_wait_until(struct remote *member);
 /* The server has answered at its own address. */
 void forwarder_not_needed(struct remote *r);
 /* It is a proxy, and no member that was tried since has answered at its own address. */
-bool forwarder_is_only_way(const struct remote *r);
+bool forwarder_is_only_route(const struct remote *r);
 /* The member has never answered, and the wait for the members' addresses is over. */
 bool forwarder_hides(const struct remote *member);
 /* Asks the member at its own address, if that is due. An answer shows in its heard_ns. */
@@ -68,7 +68,7 @@ void probe_tick(struct remote *member);
 int64_t standby_delay_ns(struct client_search *s);
 /* The same for the move to a new leader. */
 int64_t standby_move_delay_ns(struct client_search *s);
-void standby_attached(struct way *w, const struct way_lease *lease);
+void standby_attached(struct route *w, const struct route_lease *lease);
 /* NEVER_NS: the client keeps none. */
 int64_t standby_wanted_from(const struct client_search *s);
 /* A stream to it needs no handshake, and will probably be answered. */

@@ -8,7 +8,7 @@
  * and the pause is random and grows, because many clients lose one leader at the same time. A
  * redirect is followed unless the stream to that server broke a moment ago: then the followers do
  * not know yet that their leader is gone. A silent server may merely be cut off from this client,
- * so a redirect to it is followed, and way.h may go there through the server that named it.
+ * so a redirect to it is followed, and route.h may go there through the server that named it.
  *
  * The leader sends the member list when it changes. It replaces the learned addresses. Given
  * addresses stay, but those outside the list are skipped while listed servers answer: a machine

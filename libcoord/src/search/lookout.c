@@ -1,6 +1,6 @@
 /* lookout.c - a client's streams to followers, on which it learns of the next leader.
  *
- * While any way looks out, there are up to two. A client with a lasting session always has one, and
+ * While any route looks out, there are up to two. A client with a lasting session always has one, and
  * its connection is the standby (standby.c). All sessions get the news with their next tick. */
 #include "libcoord/src/search/inner.h"
 

@@ -23,7 +23,7 @@ void remote_renew(struct remote *r)
 {
     r->number++;
     r->connections[0].since_ns = r->search->now_ns;
-    r->asked_ns = r->led_ns = r->spares.silent_ns = 0;
+    r->asked_ns = r->led_ns = r->hedges.silent_ns = 0;
     r->is_doubted = r->is_misled = r->has_turned_away = false;
 }
 
@@ -38,7 +38,7 @@ static void ensure_connection(struct remote *r)
         *c = (struct dialled){.state = DIAL_QUEUED};
         remote_renew(r);
     }
-    spares_back_up(r);
+    hedges_back_up(r);
 }
 
 uint32_t remote_use(struct remote *r)
@@ -62,7 +62,7 @@ void remote_hang_up(struct remote *r, uint32_t slot)
         search_order(r, SEARCH_HANG_UP)->slot = slot;
     r->connections[slot] = (struct dialled){.since_ns = r->connections[slot].since_ns};
     if (slot == 0)
-        spares_stop(r);
+        hedges_stop(r);
 }
 
 void remote_leave(struct remote *r)
@@ -122,7 +122,7 @@ void remote_led(struct remote *r, uint32_t connection)
         return;
     r->is_misled = false;
     r->led_ns = r->search->now_ns;
-    r->spares.silent_ns = 0;
+    r->hedges.silent_ns = 0;
 }
 
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address)
@@ -137,7 +137,7 @@ static bool may_await_election(struct remote *r)
 {
     if (r->dead_end_ns <= r->led_ns)
         r->dead_end_ns = r->search->now_ns;
-    return r->forwards && r->led_ns != 0 && r->spares.silent_ns == 0 &&
+    return r->forwards && r->led_ns != 0 && r->hedges.silent_ns == 0 &&
            r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS);
 }
 
@@ -145,7 +145,7 @@ static bool may_await_election(struct remote *r)
  * addresses may work, a new connection to the proxy is not urgent. */
 static int64_t kept_until_ns(const struct remote *r)
 {
-    int64_t kept_ns = forwarder_is_only_way(r) ? 0 : spares_interval_ns(r);
+    int64_t kept_ns = forwarder_is_only_route(r) ? 0 : hedges_interval_ns(r);
     return ns_max(r->connections[0].since_ns + kept_ns, r->led_ns + ms_to_ns(LED_KEPT_MS));
 }
 
@@ -153,7 +153,7 @@ void remote_misled(struct remote *r, uint32_t connection)
 {
     if (r->number == connection && r->is_proxy && !may_await_election(r)) {
         r->is_misled = true;
-        spares_want(r, kept_until_ns(r));
+        hedges_want(r, kept_until_ns(r));
     }
 }
 
@@ -176,9 +176,9 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
         return;
     bool is_silent = r->heard_ns < since_ns;
     if (is_silent && r->is_proxy) {
-        r->spares.silent_ns = ns_max(r->spares.silent_ns, since_ns);
+        r->hedges.silent_ns = ns_max(r->hedges.silent_ns, since_ns);
         /* A forwarder gets a moment to show that only the leader is slow. */
-        spares_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_DIRECT_MS)));
+        hedges_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_DIRECT_MS)));
     } else if (is_silent && stands(r) && age_ns(r) >= ms_to_ns(SEARCH_TRUSTED_MS)) {
         r->is_doubted = true;
     }

@@ -47,7 +47,7 @@ void search_begin_step(struct client_search *s, int64_t now_ns)
 void search_tick(struct client_search *s)
 {
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
-        spares_tick(r);
+        hedges_tick(r);
         probe_tick(r);
     }
     lookouts_tick(s);
@@ -57,8 +57,8 @@ int64_t search_wake_at(const struct client_search *s)
 {
     int64_t at_ns = s->lookouts_due_ns;
     for (const struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
-        if (r->spares.are_wanted)
-            at_ns = ns_min(at_ns, r->spares.next_ns);
+        if (r->hedges.are_wanted)
+            at_ns = ns_min(at_ns, r->hedges.next_ns);
         if (r->probe_until_ns != 0)
             at_ns = ns_min(at_ns, r->probe_until_ns);
     }
@@ -81,8 +81,8 @@ void search_check(const struct client_search *s)
         for (uint32_t i = 0; i < SEARCH_LOOKOUTS_MAX; i++)
             errands_count += s->lookouts[i].follower == r;
         CHECK(r->errands_count == errands_count && r->errands_count <= r->users_count);
-        for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
-            CHECK(r->spares.are_wanted || r->connections[slot].state == DIAL_NONE);
+        for (uint32_t slot = 1; slot <= SEARCH_HEDGES_MAX; slot++)
+            CHECK(r->hedges.are_wanted || r->connections[slot].state == DIAL_NONE);
     }
     CHECK(s->lookouts[0].follower == NULL || s->lookouts[0].follower != s->lookouts[1].follower);
 }

@@ -4,7 +4,7 @@
  * step has three parts:
  *
  *   1. The caller sets the time with search_begin_step, and updates the state of each connection.
- *   2. It reports what has happened, or asks for a way, with a function of this header or of way.h.
+ *   2. It reports what has happened, or asks for a route, with a function of this header or of route.h.
  *   3. It carries out `orders` in their order, and calls search_tick no later than search_wake_at.
  *
  * io/conn.c does that with sockets, and tests/sim/search in virtual time. */
@@ -21,8 +21,8 @@ enum {
     SEARCH_SILENCE_MS = 1000,  /* nor one on which calls have been waiting for less */
     SEARCH_DIRECT_MS = 250,    /* for a member's own address, before a forwarder is asked */
     SEARCH_AVOIDED_MS = 10000, /* so long a server that gave no answer is asked last */
-    SEARCH_LINGER_MS = 2000, /* after the last call, lookouts and spares go on for the next */
-    SEARCH_SPARES_MAX = 8,     /* of one server; a further one replaces the oldest */
+    SEARCH_LINGER_MS = 2000, /* after the last call, lookouts and hedges go on for the next */
+    SEARCH_HEDGES_MAX = 8,     /* of one server; a further one replaces the oldest */
     /* A cell of five survives the loss of its leader and one follower, so two are asked. */
     SEARCH_LOOKOUTS_MAX = 2,
 };
@@ -63,10 +63,10 @@ struct remote {
     int64_t failed_ns; /* when it last gave no answer */
     int64_t broke_ns;  /* when a stream to it last ended with an error */
 
-    /* remote.c. The first connection is the one in use, and the others are spares. */
-    struct dialled connections[1 + SEARCH_SPARES_MAX];
+    /* remote.c. The first connection is the one in use, and the others are hedges. */
+    struct dialled connections[1 + SEARCH_HEDGES_MAX];
     uint32_t number;        /* of the first connection; it rises with each new one */
-    uint32_t users_count;   /* ways, calls and errands */
+    uint32_t users_count;   /* routes, calls and errands */
     uint32_t errands_count; /* of these */
     bool is_doubted;        /* the connection may be dead, so the next user gets another */
     bool is_misled;         /* a proxy has passed the connection to a server that does not lead */
@@ -76,14 +76,14 @@ struct remote {
     int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
     int64_t dead_end_ns;    /* of the first remote_misled after that */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
-    uint32_t superseded;    /* the last connection that was silent while a spare was not */
+    uint32_t superseded;    /* the last connection that was silent while a hedge was not */
 
-    struct spares { /* spares.c */
+    struct hedges { /* hedges.c */
         bool are_wanted;
         uint32_t dialled_count; /* since they are wanted */
         int64_t next_ns, used_ns;
         int64_t silent_ns; /* since when somebody has waited in vain on the connection; or 0 */
-    } spares;
+    } hedges;
 
     /* forwarder.c */
     int64_t forwarded_ns; /* when it last answered through a forwarder */
@@ -109,7 +109,7 @@ struct search_order {
     enum search_order_kind {
         SEARCH_DIAL,    /* .slot: a new connection takes its place; old streams go on */
         SEARCH_HANG_UP, /* .slot: the connection closes after its last stream */
-        /* .slot: this spare becomes the first connection. Unless the old one is ready, its streams
+        /* .slot: this hedge becomes the first connection. Unless the old one is ready, its streams
          * end, and the server has not seen them. */
         SEARCH_PROMOTE,
         SEARCH_NEXT_ADDRESS, /* the next dial prefers another address of the server's name */
@@ -153,8 +153,8 @@ struct client_search {
     /* lookout.c */
     uint64_t term; /* the last that is known; 0: none */
     struct remote *term_leader;
-    struct remote *awaited;   /* by the way that began to look out last */
-    uint32_t looking_count;   /* ways */
+    struct remote *awaited;   /* by the route that began to look out last */
+    uint32_t looking_count;   /* routes */
     int64_t looking_until_ns; /* if there are none */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
@@ -208,7 +208,7 @@ void search_lookout_answered(struct remote *follower, uint64_t term, struct remo
 void search_lookout_ended(struct remote *follower);
 void search_probe_ended(struct remote *member, bool is_answered);
 
-/* ---- one server, for those who need no way (way.h) ---- */
+/* ---- one server, for those who need no route (route.h) ---- */
 
 /* Makes the caller a user of the first connection until remote_leave, and returns its number. */
 uint32_t remote_ask(struct remote *r);

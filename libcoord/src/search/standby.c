@@ -37,7 +37,7 @@ int64_t standby_move_delay_ns(struct client_search *s)
 
 /* ---- whether one is kept ---- */
 
-void standby_attached(struct way *w, const struct way_lease *lease)
+void standby_attached(struct route *w, const struct route_lease *lease)
 {
     struct client_search *s = w->target->search;
     bool is_first = s->sessions_count == 0;

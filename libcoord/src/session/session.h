@@ -168,7 +168,7 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    bool again;   /* there is a better way to the server at .address (NULL: the same server) */
+    bool again;   /* there is a better route to the server at .address (NULL: the same server) */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;

@@ -18,13 +18,13 @@ static bool fails(struct fleet *f, enum fleet_tally tally)
 }
 
 /* SR4. A server that has never failed this client is ready as soon as its connection is. */
-void fleet_check_way(struct holder *h)
+void fleet_check_route(struct holder *h)
 {
-    const struct remote *used = h->way.server;
+    const struct remote *used = h->route.server;
     if (used->is_proxy || used->connections[0].state == DIAL_READY)
         return;
     for (const struct remote *r = NULL; (r = search_next(&h->search, r)) != NULL;)
-        if (r != h->way.target && r->member != 0 && r->connections[0].state == DIAL_READY &&
+        if (r != h->route.target && r->member != 0 && r->connections[0].state == DIAL_READY &&
             r->failed_ns == 0 && !r->is_doubted && fails(h->fleet, TALLY_OTHER_FAILURES))
             journal_fail(&h->fleet->journal, VERDICT_LIVENESS,
                          "client %" PRIu32 " waits for a handshake with %s, although %s is ready",
@@ -92,16 +92,16 @@ void fleet_check_settled(struct fleet *f)
         uint32_t count = 0;
         for (const struct holder_server *s = h->servers; s < h->servers + ADDRESSES_COUNT; s++) {
             count += s->lines[0] != NULL;
-            if (s->beats != NULL && &s->remote != h->way.server && !s->remote.is_proxy &&
+            if (s->beats != NULL && &s->remote != h->route.server && !s->remote.is_proxy &&
                 fails(f, TALLY_OTHER_FAILURES))
                 journal_fail(&f->journal, VERDICT_LIVENESS,
                              "client %" PRIu32 " has left a stream of KeepAlives at %s", h->index,
                              s->remote.address);
         }
         if (!f->plan.has_balancer && h->kind != HOLDER_WAITS &&
-            (h->way.server != h->way.target || count != 2) && fails(f, TALLY_OTHER_FAILURES))
+            (h->route.server != h->route.target || count != 2) && fails(f, TALLY_OTHER_FAILURES))
             journal_fail(&f->journal, VERDICT_LIVENESS,
                          "client %" PRIu32 " ends with %" PRIu32 " connections, and uses %s",
-                         h->index, count, h->way.server->address);
+                         h->index, count, h->route.server->address);
     }
 }

@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_SEARCH_FLEET_H
 #define TESTS_SIM_SEARCH_FLEET_H
 
-#include "libcoord/src/search/way.h"
+#include "libcoord/src/search/route.h"
 #include "libcoord/src/session/session.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/queue.h"
@@ -29,7 +29,7 @@ enum fleet_tally {
     TALLY_HANDSHAKES,
     TALLY_STANDBY_ATTACHES,
     TALLY_MOVES,
-    TALLY_SPARES,
+    TALLY_HEDGES,
     TALLY_JOBS,           /* each counts once for each fault that it must survive */
     TALLY_UNCHECKED_JOBS, /* likewise, for a fault that its balancer cannot see */
     TALLY_UNCHECKED_ENDED,
@@ -115,12 +115,12 @@ struct holder {
     struct client_search search;
     struct holder_server { /* what struct conn is in the library */
         struct remote remote;
-        struct line *lines[1 + SEARCH_SPARES_MAX];
+        struct line *lines[1 + SEARCH_HEDGES_MAX];
         struct model_call *errands[ERRANDS_COUNT], *beats;
     } servers[ADDRESSES_COUNT];
     struct client_session *session; /* owned */
-    struct way way;
-    struct model_call *call; /* of `way`, or NULL */
+    struct route route;
+    struct model_call *call; /* of `route`, or NULL */
     uint64_t link, token;
     bool link_is_new, is_alone;
     int64_t session_wake_ns, search_wake_ns;
@@ -171,8 +171,8 @@ void fleet_after(struct fleet *f, int64_t wait_ns, queue_run *run, void *object,
 int64_t fleet_rest_ns(const struct fleet *f, int64_t step_ms);
 
 /* checks.c */
-/* Checks the way that the client has just begun. */
-void fleet_check_way(struct holder *h);
+/* Checks the route that the client has just begun. */
+void fleet_check_route(struct holder *h);
 /* Checks how long the client has searched. It has just attached. */
 void fleet_check_attached(struct holder *h);
 /* Checks that a guardian would still let the client's job run. */

@@ -56,7 +56,7 @@ static void obey(struct holder *h, struct holder_server *s, const struct search_
     switch (o->kind) {
     case SEARCH_DIAL:
         journal_trace(&h->fleet->journal, "c%" PRIu32 " dials %s", h->index, s->remote.address);
-        h->fleet->tallies[TALLY_SPARES] += o->slot != 0;
+        h->fleet->tallies[TALLY_HEDGES] += o->slot != 0;
         set_line(s, o->slot, line_dial(h, address));
         break;
     case SEARCH_HANG_UP:
@@ -91,7 +91,7 @@ static struct client_search *enter(struct holder *h)
 {
     search_begin_step(&h->search, h->fleet->now_ns);
     for (struct holder_server *s = h->servers; s < h->servers + ADDRESSES_COUNT; s++) {
-        for (uint32_t slot = 0; slot <= (s->remote.spares.are_wanted ? SEARCH_SPARES_MAX : 0);
+        for (uint32_t slot = 0; slot <= (s->remote.hedges.are_wanted ? SEARCH_HEDGES_MAX : 0);
              slot++) {
             struct dialled *c = &s->remote.connections[slot];
             int64_t since_ns = c->since_ns;
@@ -129,7 +129,7 @@ static void on_search_timer(void *object, const struct queue_item *item)
 
 void holder_line_has_advanced(struct holder *h)
 {
-    if (h->servers[BALANCER].remote.spares.are_wanted)
+    if (h->servers[BALANCER].remote.hedges.are_wanted)
         wake(h, &h->search_wake_ns, 0, on_search_timer);
 }
 
@@ -142,18 +142,18 @@ static void drop(struct holder *h)
     call_drop(h->call);
     h->call = NULL;
     h->left_ns = h->left_ns != 0 ? h->left_ns : h->fleet->now_ns;
-    search_forget_leader(enter(h), h->way.target);
-    way_end(&h->way);
+    search_forget_leader(enter(h), h->route.target);
+    route_end(&h->route);
     leave(h);
 }
 
 static void connect_to(struct holder *h, const struct client_effect *e)
 {
-    struct way *w = &h->way;
+    struct route *w = &h->route;
     drop(h);
     (void)enter(h);
-    way_begin(w, remote_at(h, e->address));
-    fleet_check_way(h);
+    route_begin(w, remote_at(h, e->address));
+    fleet_check_route(h);
     leave(h);
     journal_trace(&h->fleet->journal, "c%" PRIu32 " asks %s for %s", h->index, w->server->address,
                   e->address);
@@ -166,7 +166,7 @@ static void connect_to(struct holder *h, const struct client_effect *e)
 
 static void send_beat(struct holder *h, struct slice beat)
 {
-    struct holder_server *s = server_of(h->way.server);
+    struct holder_server *s = server_of(h->route.server);
     if (s->beats == NULL) {
         (void)enter(h);
         remote_begin_beats(&s->remote);
@@ -182,7 +182,7 @@ static void carry_out(struct holder *h, const struct client_effect *e)
 {
     if (e->silent_since_ns != 0 && h->call != NULL) {
         (void)enter(h);
-        way_silent(&h->way, e->silent_since_ns);
+        route_silent(&h->route, e->silent_since_ns);
         leave(h);
     }
     if (e->kind == CLIENT_EFFECT_CONNECT)
@@ -200,21 +200,21 @@ static void carry_out(struct holder *h, const struct client_effect *e)
 static void follow(struct holder *h, const struct client_effects *out)
 {
     const char *named = out->named_leader;
-    if (named == NULL && !out->attached && out->looks_out == h->way.looks_out)
+    if (named == NULL && !out->attached && out->looks_out == h->route.looks_out)
         return;
     struct client_search *s = enter(h);
-    if (named != NULL && (!h->way.is_forwarded || named[0] != '\0'))
+    if (named != NULL && (!h->route.is_forwarded || named[0] != '\0'))
         search_note_leader(s, named[0] != '\0' ? remote_at(h, named) : NULL);
-    if (named != NULL && named[0] == '\0' && h->call != NULL && h->way.begins)
-        way_dead_end(&h->way);
+    if (named != NULL && named[0] == '\0' && h->call != NULL && h->route.begins)
+        route_dead_end(&h->route);
     if (out->attached) {
-        way_attached(&h->way, &(struct way_lease){client_session_term(h->session),
+        route_attached(&h->route, &(struct route_lease){client_session_term(h->session),
                                                   out->sessions_count});
-        h->fleet->tallies[TALLY_STANDBY_ATTACHES] += h->way.is_by_standby;
+        h->fleet->tallies[TALLY_STANDBY_ATTACHES] += h->route.is_by_standby;
         fleet_check_attached(h);
         h->left_ns = 0;
     }
-    way_look_out(s, &h->way, out->looks_out);
+    route_look_out(s, &h->route, out->looks_out);
     leave(h);
 }
 
@@ -226,9 +226,9 @@ static void step(struct holder *h, struct client_event event)
         if (h->link_is_new)
             event = (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
                                           .alone = h->is_alone,
-                                          .proxied = h->way.is_proxied,
+                                          .proxied = h->route.is_proxied,
                                           .address =
-                                              h->way.is_by_standby ? h->way.server->address : NULL};
+                                              h->route.is_by_standby ? h->route.server->address : NULL};
         h->link_is_new = false;
         event.now_ns = h->fleet->now_ns;
         client_session_step(h->session, &event, out);
@@ -237,22 +237,22 @@ static void step(struct holder *h, struct client_event event)
             carry_out(h, &out->list[i]);
     } while (h->link_is_new);
     wake(h, &h->session_wake_ns,
-         ns_min(out->wake_at_ns, h->call != NULL ? h->way.wake_ns : NEVER_NS), on_session_timer);
+         ns_min(out->wake_at_ns, h->call != NULL ? h->route.wake_ns : NEVER_NS), on_session_timer);
     client_session_trim(h->session);
 }
 
-static void follow_verdict(struct holder *h, enum way_verdict verdict)
+static void follow_verdict(struct holder *h, enum route_verdict verdict)
 {
-    h->fleet->tallies[TALLY_MOVES] += verdict == WAY_AGAIN && !h->way.begins;
-    if (verdict == WAY_FAILS)
+    h->fleet->tallies[TALLY_MOVES] += verdict == ROUTE_AGAIN && !h->route.begins;
+    if (verdict == ROUTE_FAILS)
         drop(h);
-    if (verdict != WAY_STAYS)
+    if (verdict != ROUTE_STAYS)
         step(h, (struct client_event){.kind = CLIENT_EVENT_LINK_DOWN,
-                                      .again = verdict == WAY_AGAIN,
-                                      .address = h->way.target->address});
+                                      .again = verdict == ROUTE_AGAIN,
+                                      .address = h->route.target->address});
 }
 
-static enum way_reach reach_of(const struct line *l)
+static enum route_reach reach_of(const struct line *l)
 {
     return l->seen.ready_ns != 0 ? REACH_SERVER : l->member != NULL ? REACH_SOCKET : REACH_NOTHING;
 }
@@ -260,7 +260,7 @@ static enum way_reach reach_of(const struct line *l)
 static void tick(struct holder *h)
 {
     (void)enter(h);
-    enum way_verdict verdict = way_tick(&h->way, reach_of(h->call->line));
+    enum route_verdict verdict = route_tick(&h->route, reach_of(h->call->line));
     leave(h);
     follow_verdict(h, verdict);
 }
@@ -316,7 +316,7 @@ void holder_message(struct model_call *c, uint64_t term, struct slice bytes)
     enum call_kind kind = c->kind;
     (void)enter(h);
     if (kind == CALL_SESSION)
-        way_heard(&h->way);
+        route_heard(&h->route);
     else if (kind == CALL_BEATS)
         remote_beats_heard(r);
     else if (kind == CALL_PROBE)
@@ -333,17 +333,17 @@ void holder_message(struct model_call *c, uint64_t term, struct slice bytes)
 
 static void session_call_ended(struct holder *h)
 {
-    enum way_verdict verdict = WAY_FAILS;
-    if (h->way.begins && way_is_superseded(&h->way)) {
+    enum route_verdict verdict = ROUTE_FAILS;
+    if (h->route.begins && route_is_superseded(&h->route)) {
         tick(h);
         return;
     }
     (void)enter(h);
-    remote_broke(h->way.server);
-    if (h->way.begins)
-        way_dead_end(&h->way);
+    remote_broke(h->route.server);
+    if (h->route.begins)
+        route_dead_end(&h->route);
     if (h->call->line->seen.ready_ns == 0)
-        verdict = way_declined(&h->way, false);
+        verdict = route_declined(&h->route, false);
     leave(h);
     follow_verdict(h, verdict);
 }
@@ -388,7 +388,7 @@ void holder_init(struct fleet *f, uint32_t index)
     h->kind = f->plan.is_crowd && often(&f->random, 95)
                   ? HOLDER_IDLE
                   : (enum holder_kind)between(&f->random, 0, HOLDER_KINDS_COUNT - 1);
-    h->way.kind = WAY_SESSION;
+    h->route.kind = ROUTE_SESSION;
     h->session_wake_ns = h->search_wake_ns = NEVER_NS;
     search_init(&h->search, prng_next(&f->random));
     h->search.given_count = f->plan.has_balancer ? 1 : last;

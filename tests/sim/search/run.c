@@ -300,7 +300,7 @@ static void summarize(const uint64_t *counts)
         [TALLY_HANDSHAKES] = "handshakes",
         [TALLY_STANDBY_ATTACHES] = "attaches through a standby",
         [TALLY_MOVES] = "moves to the leader",
-        [TALLY_SPARES] = "spare connections to a balancer",
+        [TALLY_HEDGES] = "hedge connections to a balancer",
         [TALLY_JOBS] = "jobs that met a fault",
         [TALLY_UNCHECKED_JOBS] = "jobs in a cut or hang behind nginx",
         [TALLY_UNCHECKED_ENDED] = "... that were ended (not promised)",

@@ -1,31 +1,31 @@
-/* way.c - see way.h. */
+/* route.c - see route.h. */
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
-static bool is_direct(const struct way *w)
+static bool is_direct(const struct route *w)
 {
-    return w->kind == WAY_ADDRESS || (w->kind == WAY_SURVEY && w->target->is_mapped);
+    return w->kind == ROUTE_ADDRESS || (w->kind == ROUTE_SURVEY && w->target->is_mapped);
 }
 
-static void use_server(struct way *w)
+static void use_server(struct route *w)
 {
     struct remote *r = w->server;
-    if (w->kind == WAY_SESSION && w->is_forwarded && !r->forwards) {
+    if (w->kind == ROUTE_SESSION && w->is_forwarded && !r->forwards) {
         (void)search_order(r, SEARCH_END_BEATS);
         r->forwards = true;
     }
-    w->connection = w->kind == WAY_SESSION ? remote_use(r) : remote_ask(r);
+    w->connection = w->kind == ROUTE_SESSION ? remote_use(r) : remote_ask(r);
     w->is_alone = r->users_count == r->errands_count + 1;
     w->is_open = true;
 }
 
-static struct remote *standby_for(const struct way *w)
+static struct remote *standby_for(const struct route *w)
 {
-    return w->kind == WAY_SESSION ? standby_choose(w->target) : NULL;
+    return w->kind == ROUTE_SESSION ? standby_choose(w->target) : NULL;
 }
 
 /* NULL: the target's own address. */
-static struct remote *first_choice(struct way *w)
+static struct remote *first_choice(struct route *w)
 {
     if (is_direct(w))
         return NULL;
@@ -36,14 +36,14 @@ static struct remote *first_choice(struct way *w)
     return standby != NULL ? standby : forwarder;
 }
 
-void way_begin(struct way *w, struct remote *target)
+void route_begin(struct route *w, struct remote *target)
 {
     CHECK(!w->is_open);
     bool is_bound = w->is_bound && w->target == target;
     w->target = target;
     struct remote *forwarder = is_bound ? w->detour : first_choice(w);
     w->is_bound = false;
-    w->is_by_standby = w->kind == WAY_SESSION && forwarder != NULL && forwarder != target &&
+    w->is_by_standby = w->kind == ROUTE_SESSION && forwarder != NULL && forwarder != target &&
                        !forwarder->is_proxy && target->search->members_forward &&
                        standby_is_ready(forwarder);
     w->is_forwarded = forwarder != NULL;
@@ -57,107 +57,107 @@ void way_begin(struct way *w, struct remote *target)
     w->wake_ns = w->may_detour ? forwarder_wait_until(target) : NEVER_NS;
 }
 
-void way_renew(struct way *w)
+void route_renew(struct route *w)
 {
-    way_end(w);
+    route_end(w);
     use_server(w);
 }
 
-void way_end(struct way *w)
+void route_end(struct route *w)
 {
     if (w->is_open)
         remote_leave(w->server);
     w->is_open = false;
 }
 
-void way_close(struct client_search *s, struct way *w)
+void route_close(struct client_search *s, struct route *w)
 {
-    way_look_out(s, w, false);
+    route_look_out(s, w, false);
     s->sessions_count -= w->has_lease;
     if (w->has_lease && s->sessions_count == 0)
         lookouts_tick(s);
     w->has_lease = false;
 }
 
-struct remote *way_forwarder(struct remote *target, enum way_kind kind)
+struct remote *route_forwarder(struct remote *target, enum route_kind kind)
 {
     return forwarder_remembered(target, kind);
 }
 
-/* ---- a better way ---- */
+/* ---- a better route ---- */
 
-static enum way_verdict again_through(struct way *w, struct remote *forwarder)
+static enum route_verdict again_through(struct route *w, struct remote *forwarder)
 {
     w->is_bound = true;
     w->detour = forwarder;
-    return WAY_AGAIN;
+    return ROUTE_AGAIN;
 }
 
-bool way_is_superseded(const struct way *w)
+bool route_is_superseded(const struct route *w)
 {
     return w->server->superseded >= w->connection;
 }
 
 /* For a client that knows no proxy, a member that accepts connections is merely slow. */
-static enum way_verdict stop_waiting(struct way *w, enum way_reach reach)
+static enum route_verdict stop_waiting(struct route *w, enum route_reach reach)
 {
     bool uses_forwarder = forwarder_is_used(w->target->search);
     struct remote *forwarder = reach < REACH_LOCAL ? standby_for(w) : NULL;
     if (forwarder == NULL && reach < (uses_forwarder ? REACH_LOCAL : REACH_SOCKET))
         forwarder = forwarder_choose(w->target, w->kind);
     /* Another connection may become ready first. */
-    bool asks_again = w->kind == WAY_SESSION && reach < REACH_LOCAL;
+    bool asks_again = w->kind == ROUTE_SESSION && reach < REACH_LOCAL;
     w->wake_ns = asks_again ? w->target->search->now_ns + ms_to_ns(SEARCH_DIRECT_MS) : NEVER_NS;
     if (forwarder != NULL)
         return again_through(w, forwarder);
-    bool goes_on = uses_forwarder && way_seeks_leader(w->kind) && reach != REACH_SERVER;
-    return goes_on ? WAY_FAILS : WAY_STAYS;
+    bool goes_on = uses_forwarder && route_seeks_leader(w->kind) && reach != REACH_SERVER;
+    return goes_on ? ROUTE_FAILS : ROUTE_STAYS;
 }
 
 /* A forwarded session moves to the leader once that has answered at its own address. */
-static enum way_verdict tick_attached(struct way *w)
+static enum route_verdict tick_attached(struct route *w)
 {
     if (w->server == w->target)
-        return WAY_STAYS;
+        return ROUTE_STAYS;
     if (w->target->heard_ns > ns_max(w->since_ns, w->target->forwarded_ns))
-        return WAY_AGAIN;
+        return ROUTE_AGAIN;
     probe_begin(w->target);
     w->wake_ns = probe_due_at(w->target);
-    return WAY_STAYS;
+    return ROUTE_STAYS;
 }
 
-enum way_verdict way_tick(struct way *w, enum way_reach reach)
+enum route_verdict route_tick(struct route *w, enum route_reach reach)
 {
     if (!w->begins)
         return tick_attached(w);
-    if (w->kind == WAY_SESSION && way_is_superseded(w))
-        return w->is_forwarded ? again_through(w, w->server) : WAY_AGAIN;
-    return w->wake_ns <= w->target->search->now_ns ? stop_waiting(w, reach) : WAY_STAYS;
+    if (w->kind == ROUTE_SESSION && route_is_superseded(w))
+        return w->is_forwarded ? again_through(w, w->server) : ROUTE_AGAIN;
+    return w->wake_ns <= w->target->search->now_ns ? stop_waiting(w, reach) : ROUTE_STAYS;
 }
 
 /* A call for a member goes to its own address again. That may merely be slow, and otherwise yields
  * the reason for the failure. */
-enum way_verdict way_declined(struct way *w, bool is_outdated)
+enum route_verdict route_declined(struct route *w, bool is_outdated)
 {
-    if (w->is_forwarded && !way_seeks_leader(w->kind)) {
+    if (w->is_forwarded && !route_seeks_leader(w->kind)) {
         w->target->forwarded_ns = 0;
         return again_through(w, NULL);
     }
     struct remote *forwarder =
         w->begins && w->may_detour && !is_outdated ? forwarder_choose(w->target, w->kind) : NULL;
-    return forwarder != NULL ? again_through(w, forwarder) : WAY_FAILS;
+    return forwarder != NULL ? again_through(w, forwarder) : ROUTE_FAILS;
 }
 
 /* ---- answers ---- */
 
-void way_heard(struct way *w)
+void route_heard(struct route *w)
 {
     remote_heard(w->server, w->connection);
     if (w->begins && !w->is_forwarded)
         forwarder_not_needed(w->server);
 }
 
-void way_answered(struct way *w)
+void route_answered(struct route *w)
 {
     remote_heard(w->server, w->connection);
     forwarder_worked(w->target, w->server, true);
@@ -165,7 +165,7 @@ void way_answered(struct way *w)
 }
 
 /* No stream keeps a forwarder's connection open between two calls, so no connection is closed. */
-void way_leads(const struct way *w)
+void route_leads(const struct route *w)
 {
     struct client_search *s = w->target->search;
     remote_led(w->server, w->connection);
@@ -179,7 +179,7 @@ void way_leads(const struct way *w)
 
 /* The forwarder may lead itself. And it passes a stream for a proxy on to whichever member leads.
  */
-static struct remote *leader_behind(const struct way *w, uint64_t term)
+static struct remote *leader_behind(const struct route *w, uint64_t term)
 {
     if (remote_leads_term(w->server, term))
         return w->server;
@@ -189,7 +189,7 @@ static struct remote *leader_behind(const struct way *w, uint64_t term)
     return w->target;
 }
 
-void way_attached(struct way *w, const struct way_lease *lease)
+void route_attached(struct route *w, const struct route_lease *lease)
 {
     struct client_search *s = w->target->search;
     bool returns = w->has_lease;
@@ -208,36 +208,36 @@ void way_attached(struct way *w, const struct way_lease *lease)
 
 /* ---- failures ---- */
 
-void way_dead_end(const struct way *w)
+void route_dead_end(const struct route *w)
 {
     remote_misled(w->server, w->connection);
     bool may_be_standby =
-        w->kind == WAY_SESSION && !w->is_proxied && w->server->search->members_forward;
+        w->kind == ROUTE_SESSION && !w->is_proxied && w->server->search->members_forward;
     if (may_be_standby || w->is_forwarded)
         remote_failed(w->server);
     if (w->is_forwarded)
         w->target->forwarded_ns = 0;
 }
 
-void way_turned_away(const struct way *w)
+void route_turned_away(const struct route *w)
 {
     w->server->has_turned_away |= w->server->number == w->connection;
 }
 
-void way_silent(const struct way *w, int64_t since_ns)
+void route_silent(const struct route *w, int64_t since_ns)
 {
     remote_doubt(w->server, w->connection, since_ns);
     remote_failed(w->server);
 }
 
-void way_timed_out(const struct way *w)
+void route_timed_out(const struct route *w)
 {
     remote_unanswered(w->server, w->connection);
-    if (way_seeks_leader(w->kind))
+    if (route_seeks_leader(w->kind))
         remote_failed(w->server);
 }
 
-void way_none_found(struct client_search *s, int64_t since_ns)
+void route_none_found(struct client_search *s, int64_t since_ns)
 {
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
         if (r->is_proxy)
@@ -247,7 +247,7 @@ void way_none_found(struct client_search *s, int64_t since_ns)
     }
 }
 
-void way_look_out(struct client_search *s, struct way *w, bool looks_out)
+void route_look_out(struct client_search *s, struct route *w, bool looks_out)
 {
     if (looks_out && !w->looks_out)
         lookouts_join(s, w->is_open ? w->target : NULL);

@@ -1,96 +1,96 @@
-/* spares.c - further connections to a load balancer, while the present one is silent or of no use.
+/* hedges.c - further connections to a load balancer, while the present one is silent or of no use.
  *
  * The balancer may pass each of them to a hung member, or to none. So the present connection stays
- * in use, and spares are dialled one after the other until a server answers on one. That one
+ * in use, and hedges are dialled one after the other until a server answers on one. That one
  * replaces it. */
 #include "libcoord/src/search/inner.h"
 
 enum {
-    SPARE_MORE_MS = 40,  /* each spare lengthens the time until the next */
-    SPARE_MS_MAX = 1000, /* also from the start, if the members' own addresses may work */
+    HEDGE_MORE_MS = 40,  /* each hedge lengthens the time until the next */
+    HEDGE_MS_MAX = 1000, /* also from the start, if the members' own addresses may work */
 };
 
-int64_t spares_interval_ns(const struct remote *r)
+int64_t hedges_interval_ns(const struct remote *r)
 {
-    int64_t ms = forwarder_is_only_way(r) ? SEARCH_DIRECT_MS : SPARE_MS_MAX;
-    ms += SPARE_MORE_MS * (int64_t)r->spares.dialled_count;
-    return search_patience_ns(r->search, ns_min(ms, SPARE_MS_MAX));
+    int64_t ms = forwarder_is_only_route(r) ? SEARCH_DIRECT_MS : HEDGE_MS_MAX;
+    ms += HEDGE_MORE_MS * (int64_t)r->hedges.dialled_count;
+    return search_patience_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
 }
 
 /* A forwarder greets each stream at once, however slow the leader is. */
 static bool is_silent(const struct remote *r)
 {
     const struct dialled *c = &r->connections[0];
-    return r->spares.silent_ns > (r->forwards ? c->heard_ns : r->heard_ns) ||
+    return r->hedges.silent_ns > (r->forwards ? c->heard_ns : r->heard_ns) ||
            c->state != DIAL_READY;
 }
 
 static bool are_still_wanted(const struct remote *r)
 {
     return !r->search->is_closed && (r->is_misled || is_silent(r)) &&
-           (r->users_count > 0 || r->search->now_ns - r->spares.used_ns < ms_to_ns(SEARCH_LINGER_MS));
+           (r->users_count > 0 || r->search->now_ns - r->hedges.used_ns < ms_to_ns(SEARCH_LINGER_MS));
 }
 
-void spares_stop(struct remote *r)
+void hedges_stop(struct remote *r)
 {
-    if (!r->spares.are_wanted)
+    if (!r->hedges.are_wanted)
         return;
-    for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++)
+    for (uint32_t slot = 1; slot <= SEARCH_HEDGES_MAX; slot++)
         remote_hang_up(r, slot);
-    r->spares.are_wanted = false;
-    r->spares.dialled_count = 0;
+    r->hedges.are_wanted = false;
+    r->hedges.dialled_count = 0;
 }
 
 static void promote(struct remote *r, uint32_t slot)
 {
-    struct dialled *spare = &r->connections[slot];
+    struct dialled *hedge = &r->connections[slot];
     bool was_silent = is_silent(r);
     if (was_silent)
         r->superseded = r->number;
     search_order(r, SEARCH_PROMOTE)->slot = slot;
-    r->connections[0] = *spare;
-    *spare = (struct dialled){.state = DIAL_NONE};
+    r->connections[0] = *hedge;
+    *hedge = (struct dialled){.state = DIAL_NONE};
     remote_renew(r);
-    spares_stop(r);
+    hedges_stop(r);
     if (was_silent)
         search_wake(r->search);
 }
 
 static void dial(struct remote *r)
 {
-    uint32_t slot = 1 + r->spares.dialled_count++ % SEARCH_SPARES_MAX;
-    if (r->heard_ns < r->connections[0].since_ns || r->spares.dialled_count > 1)
+    uint32_t slot = 1 + r->hedges.dialled_count++ % SEARCH_HEDGES_MAX;
+    if (r->heard_ns < r->connections[0].since_ns || r->hedges.dialled_count > 1)
         (void)search_order(r, SEARCH_NEXT_ADDRESS);
     search_order(r, SEARCH_DIAL)->slot = slot;
     r->connections[slot] = (struct dialled){.state = DIAL_QUEUED, .since_ns = r->search->now_ns};
 }
 
-void spares_tick(struct remote *r)
+void hedges_tick(struct remote *r)
 {
-    if (!r->spares.are_wanted)
+    if (!r->hedges.are_wanted)
         return;
     if (!are_still_wanted(r)) {
-        spares_stop(r);
+        hedges_stop(r);
         return;
     }
     bool is_queued = r->connections[0].state == DIAL_QUEUED;
-    for (uint32_t slot = 1; slot <= SEARCH_SPARES_MAX; slot++) {
+    for (uint32_t slot = 1; slot <= SEARCH_HEDGES_MAX; slot++) {
         is_queued |= r->connections[slot].state == DIAL_QUEUED;
         if (r->connections[slot].state == DIAL_READY) {
             promote(r, slot);
             return;
         }
     }
-    if (r->spares.next_ns > r->search->now_ns)
+    if (r->hedges.next_ns > r->search->now_ns)
         return;
     if (!is_queued)
         dial(r);
-    r->spares.next_ns = r->search->now_ns + spares_interval_ns(r);
+    r->hedges.next_ns = r->search->now_ns + hedges_interval_ns(r);
 }
 
-void spares_want(struct remote *r, int64_t from_ns)
+void hedges_want(struct remote *r, int64_t from_ns)
 {
-    struct spares *all = &r->spares;
+    struct hedges *all = &r->hedges;
     if (r->connections[0].state == DIAL_NONE || r->search->is_closed)
         return;
     all->used_ns = r->search->now_ns;
@@ -101,9 +101,9 @@ void spares_want(struct remote *r, int64_t from_ns)
         all->next_ns = ns_min(all->next_ns, from_ns);
 }
 
-void spares_back_up(struct remote *r)
+void hedges_back_up(struct remote *r)
 {
     bool may_balance = r->search->has_cell ? r->is_proxy : r->search->given_count == 1;
     if (may_balance && is_silent(r))
-        spares_want(r, r->connections[0].since_ns + spares_interval_ns(r));
+        hedges_want(r, r->connections[0].since_ns + hedges_interval_ns(r));
 }

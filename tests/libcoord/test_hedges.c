@@ -1,4 +1,4 @@
-/* test_spares.c - how many handshakes a client with TLS makes behind a load balancer. */
+/* test_hedges.c - how many handshakes a client with TLS makes behind a load balancer. */
 #include "tests/libcoord/search_time.h"
 #include "tests/support/runner.h"
 
@@ -6,7 +6,7 @@ enum { TERM = 65536 + 1, TTL_MS = 12000, SLOW_MS = 2000, MINUTE_MS = 60000, CROW
 
 static struct client_search search;
 static struct remote balancer, member;
-static struct way way;
+static struct route route;
 static uint32_t dials_count;
 
 /* No server answers unless the test says so. */
@@ -33,17 +33,17 @@ static void attach(uint64_t sessions_count)
     c->state = DIAL_READY;
     c->ready_ns = c->heard_ns = search.now_ns;
     pass_ms(0);
-    way_heard(&way);
-    way_attached(&way, &(struct way_lease){TERM, sessions_count, TTL_MS});
+    route_heard(&route);
+    route_attached(&route, &(struct route_lease){TERM, sessions_count, TTL_MS});
 }
 
 /* The server behind the balancer has stopped. */
 static void reconnect(void)
 {
     balancer.connections[0].state = DIAL_OVER;
-    way_end(&way);
+    route_end(&route);
     dials_count = 0;
-    way_begin(&way, &balancer);
+    route_begin(&route, &balancer);
 }
 
 /* The member's own address is out of reach. */
@@ -58,10 +58,10 @@ static void begin(int64_t handshake_ms, uint64_t sessions_count)
     search_add(&search, &balancer);
     search_add(&search, &member);
     search_set_members(&search, (struct remote *[]){&member}, (const uint32_t[]){1}, 1);
-    way = (struct way){.kind = WAY_SESSION};
+    route = (struct route){.kind = ROUTE_SESSION};
     pass_ms(1000);
     search.members_until_ns = search.now_ns;
-    way_begin(&way, &balancer);
+    route_begin(&route, &balancer);
     pass_ms(handshake_ms);
     attach(sessions_count);
 }
@@ -73,7 +73,7 @@ static uint32_t dials_of_a_slow_reconnect(void)
     return dials_count;
 }
 
-static void test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake(void)
+static void test_hedges__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake(void)
 {
     begin(10, CROWD);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
@@ -89,29 +89,29 @@ static void test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshak
 }
 
 /* They need all their tries if a server hangs, and their handshakes overload nobody. */
-static void test_spares__few_clients_dial_quickly_after_a_slow_handshake(void)
+static void test_hedges__few_clients_dial_quickly_after_a_slow_handshake(void)
 {
     begin(SLOW_MS, CROWD - 1);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 6);
 }
 
-static void test_spares__a_short_lease_gets_as_many_tries_as_the_default_one(void)
+static void test_hedges__a_short_lease_gets_as_many_tries_as_the_default_one(void)
 {
     begin(SLOW_MS, CROWD);
-    way_attached(&way, &(struct way_lease){TERM, CROWD, TTL_MS / 4});
+    route_attached(&route, &(struct route_lease){TERM, CROWD, TTL_MS / 4});
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 4);
 }
 
 static uint32_t dials_with_lease_left(int64_t left_ms, int64_t waited_ms)
 {
-    way_lease_left(&search, &way, ms_to_ns(left_ms));
+    route_lease_left(&search, &route, ms_to_ns(left_ms));
     reconnect();
     pass_ms(waited_ms);
     return dials_count;
 }
 
 /* A hung server is noticed with 5 s of the lease left, and a job is stopped with 2 s left. */
-static void test_spares__a_crowd_dials_quickly_when_the_lease_runs_out(void)
+static void test_hedges__a_crowd_dials_quickly_when_the_lease_runs_out(void)
 {
     begin(SLOW_MS, CROWD);
     CU_ASSERT_EQUAL(dials_with_lease_left(5000, 3000), 8);
@@ -124,7 +124,7 @@ static void test_spares__a_crowd_dials_quickly_when_the_lease_runs_out(void)
 }
 
 /* A client that started on a busy machine has measured a long round trip. */
-static void test_spares__a_long_round_trip_delays_none_when_the_lease_runs_out(void)
+static void test_hedges__a_long_round_trip_delays_none_when_the_lease_runs_out(void)
 {
     for (int is_near = 0; is_near <= 1; is_near++) {
         begin(10, CROWD);
@@ -133,7 +133,7 @@ static void test_spares__a_long_round_trip_delays_none_when_the_lease_runs_out(v
     }
 }
 
-static void test_spares__a_crowd_dials_slowly_again_after_it_has_attached(void)
+static void test_hedges__a_crowd_dials_slowly_again_after_it_has_attached(void)
 {
     begin(SLOW_MS, CROWD);
     (void)dials_with_lease_left(3000, SLOW_MS);
@@ -141,25 +141,25 @@ static void test_spares__a_crowd_dials_slowly_again_after_it_has_attached(void)
     CU_ASSERT_EQUAL(dials_with_lease_left(TTL_MS, SLOW_MS - 100), 1);
 }
 
-static void test_spares__a_lease_that_has_ended_hurries_no_later_session(void)
+static void test_hedges__a_lease_that_has_ended_hurries_no_later_session(void)
 {
     begin(SLOW_MS, CROWD);
-    way_lease_left(&search, &way, 0);
-    way_close(&search, &way);
+    route_lease_left(&search, &route, 0);
+    route_close(&search, &route);
     CU_ASSERT_EQUAL(dials_of_a_slow_reconnect(), 1);
 }
 
 /* The balancer has passed the connection to a server that is cut off from the others. */
 static uint32_t dials_after_a_dead_end(int64_t left_ms)
 {
-    way_lease_left(&search, &way, ms_to_ns(left_ms));
+    route_lease_left(&search, &route, ms_to_ns(left_ms));
     dials_count = 0;
     remote_misled(&balancer, balancer.number);
     pass_ms(100);
     return dials_count;
 }
 
-static void test_spares__a_lease_near_its_end_waits_for_no_election(void)
+static void test_hedges__a_lease_near_its_end_waits_for_no_election(void)
 {
     for (int is_near = 0; is_near <= 1; is_near++) {
         begin(10, CROWD);
@@ -169,7 +169,7 @@ static void test_spares__a_lease_near_its_end_waits_for_no_election(void)
     }
 }
 
-static void test_spares__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere(void)
+static void test_hedges__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere(void)
 {
     for (int is_near = 0; is_near <= 1; is_near++) {
         begin(SLOW_MS, CROWD);
@@ -181,7 +181,7 @@ static void test_spares__a_lease_near_its_end_keeps_no_new_connection_that_leads
     }
 }
 
-static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake(void)
+static void test_hedges__the_others_are_closed_when_a_server_answers_a_handshake(void)
 {
     for (uint32_t slot = 0; slot <= 1; slot++) {
         begin(10, 1);
@@ -197,7 +197,7 @@ static void test_spares__the_others_are_closed_when_a_server_answers_a_handshake
 }
 
 /* A proxy that ends TLS answers for a hung server. */
-static void test_spares__they_go_on_if_nothing_follows_the_handshake(void)
+static void test_hedges__they_go_on_if_nothing_follows_the_handshake(void)
 {
     begin(10, 1);
     reconnect();
@@ -208,35 +208,35 @@ static void test_spares__they_go_on_if_nothing_follows_the_handshake(void)
     CU_ASSERT_EQUAL(balancer.connections[1].state, DIAL_CONNECTING);
 }
 
-static void test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection(void)
+static void test_hedges__a_session_in_a_crowd_is_patient_on_an_open_connection(void)
 {
     for (uint64_t sessions_count = CROWD - 1; sessions_count <= CROWD; sessions_count++) {
         begin(10, sessions_count);
-        way_end(&way);
-        way_begin(&way, &balancer);
-        CU_ASSERT_EQUAL(way.is_patient, sessions_count == CROWD);
+        route_end(&route);
+        route_begin(&route, &balancer);
+        CU_ASSERT_EQUAL(route.is_patient, sessions_count == CROWD);
         reconnect();
-        CU_ASSERT_FALSE(way.is_patient);
+        CU_ASSERT_FALSE(route.is_patient);
     }
 }
 
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_spares__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake),
-        TEST(test_spares__few_clients_dial_quickly_after_a_slow_handshake),
-        TEST(test_spares__a_short_lease_gets_as_many_tries_as_the_default_one),
-        TEST(test_spares__a_crowd_dials_quickly_when_the_lease_runs_out),
-        TEST(test_spares__a_long_round_trip_delays_none_when_the_lease_runs_out),
-        TEST(test_spares__a_crowd_dials_slowly_again_after_it_has_attached),
-        TEST(test_spares__a_lease_that_has_ended_hurries_no_later_session),
-        TEST(test_spares__a_lease_near_its_end_waits_for_no_election),
-        TEST(test_spares__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere),
-        TEST(test_spares__the_others_are_closed_when_a_server_answers_a_handshake),
-        TEST(test_spares__they_go_on_if_nothing_follows_the_handshake),
-        TEST(test_spares__a_session_in_a_crowd_is_patient_on_an_open_connection),
+        TEST(test_hedges__a_crowd_dials_slowly_for_a_minute_after_a_slow_handshake),
+        TEST(test_hedges__few_clients_dial_quickly_after_a_slow_handshake),
+        TEST(test_hedges__a_short_lease_gets_as_many_tries_as_the_default_one),
+        TEST(test_hedges__a_crowd_dials_quickly_when_the_lease_runs_out),
+        TEST(test_hedges__a_long_round_trip_delays_none_when_the_lease_runs_out),
+        TEST(test_hedges__a_crowd_dials_slowly_again_after_it_has_attached),
+        TEST(test_hedges__a_lease_that_has_ended_hurries_no_later_session),
+        TEST(test_hedges__a_lease_near_its_end_waits_for_no_election),
+        TEST(test_hedges__a_lease_near_its_end_keeps_no_new_connection_that_leads_nowhere),
+        TEST(test_hedges__the_others_are_closed_when_a_server_answers_a_handshake),
+        TEST(test_hedges__they_go_on_if_nothing_follows_the_handshake),
+        TEST(test_hedges__a_session_in_a_crowd_is_patient_on_an_open_connection),
     };
-    int result = run_suite("spares", cases, sizeof cases / sizeof cases[0], argc, argv);
+    int result = run_suite("hedges", cases, sizeof cases / sizeof cases[0], argc, argv);
     search_release(&search);
     return result;
 }
