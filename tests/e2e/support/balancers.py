@@ -22,8 +22,8 @@ def recipe(program: str) -> str:
 
 
 NGINX_TCP = recipe("nginx")
-# Without the health check, because these cells serve no metrics.
-HAPROXY_TCP = re.sub(r" +(option httpchk|default-server) .*\n", "", recipe("haproxy"))
+# Without the health checks, because these cells serve no metrics.
+HAPROXY_TCP = re.sub(r" +(option httpchk|default-server|use_backend) .*\n", "", recipe("haproxy").split("\nbackend ")[0])
 # The manual needs no HTTP/2 proxy, but a service mesh is one.
 HAPROXY_HTTP2 = HAPROXY_TCP.replace("\n    mode tcp\n", " proto h2\n    mode http\n    default-server proto h2\n")
 NGINX_HTTP2 = """
