@@ -49,10 +49,11 @@ struct fleet_plan {
     uint32_t handshake_us; /* of a server's CPU time, for one after the other */
     bool has_balancer;     /* it is the clients' only endpoint */
     bool hides_members;    /* then: a firewall drops packets to their own addresses */
-    bool checks_readiness; /* then: it follows the manual's recipe for haproxy, not that for nginx */
-    bool is_crowd;         /* its handshakes take longer than a lease, and only the leader fails */
+    bool
+        checks_readiness; /* then: it follows the manual's recipe for haproxy, not that for nginx */
+    bool is_crowd;        /* its handshakes take longer than a lease, and only the leader fails */
     uint32_t faults_count;
-    bool forgets; /* after these faults, a firewall forgets the clients' connections */
+    bool forgets;     /* after these faults, a firewall forgets the clients' connections */
     bool only_counts; /* a failed check is counted, and the run goes on */
 };
 
@@ -66,7 +67,7 @@ struct line {
     uint32_t address;
     struct dialled seen; /* by the client */
     struct list calls;   /* that are open */
-    bool has_tls; /* the server has answered the handshake */
+    bool has_tls;        /* the server has answered the handshake */
     bool is_released;
     bool is_stuck; /* it has lost a packet, and carries nothing more */
 };
@@ -124,14 +125,14 @@ struct holder {
     uint64_t link, token;
     bool link_is_new, is_alone;
     int64_t session_wake_ns, search_wake_ns;
-    int64_t left_ns; /* since when it is not attached; 0: it is */
-    bool may_lose;   /* it is new, or the last fault has cut it off from the cell */
+    int64_t left_ns;   /* since when it is not attached; 0: it is */
+    bool may_lose;     /* it is new, or the last fault has cut it off from the cell */
     bool has_lost_job; /* since the last fault */
 };
 
 /* The load balancer of one site. */
 struct balancer {
-    uint32_t turn;                       /* all clients of the site share it */
+    uint32_t turn;                     /* all clients of the site share it */
     int64_t ready_ns[ADDRESSES_COUNT]; /* when each member last passed its check */
 };
 
@@ -141,7 +142,7 @@ struct fleet {
     struct queue queue;
     struct journal journal;
     int64_t now_ns;
-    int64_t changed_ns; /* the last fault, repair or election */
+    int64_t changed_ns;     /* the last fault, repair or election */
     int64_t rests_until_ns; /* no fault comes before that */
     uint64_t tallies[FLEET_TALLIES_COUNT], renewals_count;
     struct list lines, calls; /* owned */
@@ -151,8 +152,8 @@ struct fleet {
     bool is_cut[SITES_COUNT][SITES_COUNT];
     struct balancer balancers[SITES_COUNT];
     bool is_unchecked; /* the last fault left bad servers in the balancers' turns */
-    uint64_t term; /* the latest */
-    uint32_t heir; /* 0: none was named */
+    uint64_t term;     /* the latest */
+    uint32_t heir;     /* 0: none was named */
     int64_t leaderless_ns;
     uint64_t sessions_count;
 };

@@ -194,7 +194,8 @@ static void carry_out(struct holder *h, const struct client_effect *e)
     else if (e->kind == CLIENT_EFFECT_KEEPALIVE && h->call != NULL)
         send_beat(h, buffer_slice(&e->bytes));
     else if (e->kind == CLIENT_EFFECT_ANSWER)
-        fleet_after(h->fleet, ms_to_ns(READ_PAUSE_MS) + fleet_rest_ns(h->fleet, READ_PAUSE_MS), on_call, h, 0, NULL);
+        fleet_after(h->fleet, ms_to_ns(READ_PAUSE_MS) + fleet_rest_ns(h->fleet, READ_PAUSE_MS),
+                    on_call, h, 0, NULL);
 }
 
 static void follow(struct holder *h, const struct client_effects *out)
@@ -208,8 +209,8 @@ static void follow(struct holder *h, const struct client_effects *out)
     if (named != NULL && named[0] == '\0' && h->call != NULL && h->route.begins)
         route_dead_end(&h->route);
     if (out->attached) {
-        route_attached(&h->route, &(struct route_lease){client_session_term(h->session),
-                                                  out->sessions_count});
+        route_attached(&h->route,
+                       &(struct route_lease){client_session_term(h->session), out->sessions_count});
         h->fleet->tallies[TALLY_STANDBY_ATTACHES] += h->route.is_by_standby;
         fleet_check_attached(h);
         h->left_ns = 0;
@@ -224,11 +225,11 @@ static void step(struct holder *h, struct client_event event)
     fleet_check_job(h);
     do {
         if (h->link_is_new)
-            event = (struct client_event){.kind = CLIENT_EVENT_LINK_UP,
-                                          .alone = h->is_alone,
-                                          .proxied = h->route.is_proxied,
-                                          .address =
-                                              h->route.is_by_standby ? h->route.server->address : NULL};
+            event = (struct client_event){
+                .kind = CLIENT_EVENT_LINK_UP,
+                .alone = h->is_alone,
+                .proxied = h->route.is_proxied,
+                .address = h->route.is_by_standby ? h->route.server->address : NULL};
         h->link_is_new = false;
         event.now_ns = h->fleet->now_ns;
         client_session_step(h->session, &event, out);
@@ -273,10 +274,10 @@ static void on_session_timer(void *object, const struct queue_item *item)
     h->session_wake_ns = NEVER_NS;
     if (h->call != NULL)
         tick(h);
-    step(h, (struct client_event){
-                .kind = CLIENT_EVENT_TIME,
-                .term = h->search.term,
-                .address = h->search.term != 0 ? h->search.term_leader->address : NULL});
+    step(h, (struct client_event){.kind = CLIENT_EVENT_TIME,
+                                  .term = h->search.term,
+                                  .address =
+                                      h->search.term != 0 ? h->search.term_leader->address : NULL});
 }
 
 static void on_call(void *object, const struct queue_item *item)
@@ -403,7 +404,7 @@ void holder_init(struct fleet *f, uint32_t index)
             members[i - 1] = r;
     }
     search_set_members(&h->search, members, ids, last);
-    search_set_crowd(&h->search, f->sessions_count);
+    search_set_spread(&h->search, f->sessions_count);
     h->servers[BALANCER].remote.heard_ns = f->now_ns;
     h->session = client_session_new(
         &(struct client_session_config){.grace_ms = GRACE_MS,

@@ -10,7 +10,7 @@ enum {
     SYN_MS = 1000,
     CONNECT_TIMEOUT_MS = 4000,
     HANDSHAKE_TIMEOUT_MS = 4000,
-    PING_MS = 27000, /* with its timeout */
+    PING_MS = 27000, /* of silence, with the timeout of the PING that follows */
     /* Of the network thread's time. */
     STREAM_US = 100,
     MESSAGE_US = 20,
@@ -78,9 +78,12 @@ static void on_ping(void *object, const struct queue_item *item)
 {
     (void)item;
     struct line *l = object;
-    if (carries(l))
-        fleet_after(l->fleet, ms_to_ns(PING_MS), on_ping, l, 0, NULL);
-    else if (l->seen.state != DIAL_OVER)
+    int64_t left_ns = l->seen.heard_ns + ms_to_ns(PING_MS) - l->fleet->now_ns;
+    if (l->seen.state == DIAL_OVER)
+        return;
+    if (left_ns > 0 || carries(l))
+        fleet_after(l->fleet, left_ns > 0 ? left_ns : ms_to_ns(PING_MS), on_ping, l, 0, NULL);
+    else
         line_close(l);
 }
 
@@ -154,7 +157,8 @@ static void on_syn(void *object, const struct queue_item *item)
     if (l->seen.state != DIAL_CONNECTING)
         return;
     bool is_balanced = l->address == BALANCER;
-    struct model_member *m = is_balanced ? balancer_choose(f, l->holder->site) : &f->members[l->address];
+    struct model_member *m =
+        is_balanced ? balancer_choose(f, l->holder->site) : &f->members[l->address];
     bool arrives = l->holder == NULL ? members_are_linked(l->dialler, m)
                                      : !f->plan.hides_members && holder_reaches(l->holder, m);
     if (!arrives && !is_balanced) {

@@ -18,7 +18,7 @@ enum {
      * standby. */
     REPAIR_MS = 45000,
     UNSEEN_CLIENTS = 200,
-    UNSEEN_CLIENTS_MAX = 20000, /* S31 */
+    UNSEEN_CLIENTS_MAX = 20000,   /* S31 */
     HANDSHAKE_US = 1700,          /* X25519 on one core */
     HANDSHAKE_US_MAX = 6500,      /* P-384 */
     SCALED_CLIENTS = 60,          /* these stand for a crowd ... */
@@ -43,10 +43,11 @@ static void draw_surroundings(struct fleet_plan *p, uint64_t seed)
 {
     struct prng random;
     prng_init(&random, ~seed);
+    if (often(&random, 20) && p->unseen_count != 0)
+        p->unseen_count = between(&random, UNSEEN_CLIENTS,
+                                  UNSEEN_CLIENTS_MAX / (1 + p->has_balancer) - p->clients_count);
     p->checks_readiness = often(&random, 70) || p->is_crowd;
     p->forgets = often(&random, 50) && !p->is_crowd;
-    if (often(&random, 20) && p->unseen_count != 0)
-        p->unseen_count = between(&random, UNSEEN_CLIENTS, UNSEEN_CLIENTS_MAX / (1 + p->has_balancer) - p->clients_count);
 }
 
 static void draw_plan(struct fleet_plan *p, struct prng *random, uint64_t seed)
@@ -282,7 +283,8 @@ static void describe(const struct simulator *self, uint64_t seed)
     printf("%" PRIu32 " clients%s%s, and %" PRIu32 " further sessions; delay %" PRIu32
            " us, handshake %" PRIu32 " us, election %" PRIu32 " ms; the members' sites:",
            p.clients_count, p.has_balancer ? balancer : "",
-           p.hides_members ? " and a firewall" : "", p.unseen_count, p.delay_us, p.handshake_us, p.election_ms);
+           p.hides_members ? " and a firewall" : "", p.unseen_count, p.delay_us, p.handshake_us,
+           p.election_ms);
     for (uint32_t id = 1; id <= p.members_count; id++)
         printf(" %" PRIu32, p.sites[id]);
     printf("\n");
