@@ -42,7 +42,7 @@ struct coord_session {
     struct client_effects out;
     struct member_streams *streams; /* owned by byzantine_transport, which has no `stream` */
     struct stream *stream;
-    struct route route;      /* of `stream` */
+    struct route route;  /* of `stream` */
     struct conn *target; /* that `pure` has asked for, or NULL; the route may wait for its turn */
     bool located;        /* `pure` knows where the servers are */
     bool timer_fired;    /* and no message has come since */

@@ -195,7 +195,7 @@ static void wait_with(struct bench *b, int64_t ms, bool answer_beats)
         CHECK(spins < 3); /* it must not ask for a time that has come */
         b->now_ns = ns_max(b->now_ns, b->wake_at_ns);
         int beats_count = b->beats_count;
-        step(b, (struct client_event){.kind = CLIENT_EVENT_TIME, .greeted = b->is_greeted});
+        step(b, (struct client_event){.kind = CLIENT_EVENT_TIME});
         if (answer_beats && b->beats_count != beats_count)
             bench_beat(b, ERR_OK);
     }
@@ -231,7 +231,6 @@ void bench_up(struct bench *b)
                                   .link = b->link,
                                   .alone = b->alone,
                                   .proxied = b->proxied,
-                                  .in_crowd = b->in_crowd,
                                   .address = b->forwarder,
                                   .of_jury = b->of_jury});
 }
@@ -265,6 +264,7 @@ void bench_reply(struct bench *b, Coord__V1__Item **items, size_t count)
     m.items = items;
     m.n_items = count;
     m.term = b->term;
+    m.sessions_count = b->sessions_count;
     size_t length = coord__v1__session_reply__get_packed_size(&m);
     uint8_t *data = check_malloc(length);
     coord__v1__session_reply__pack(&m, data);

@@ -61,14 +61,13 @@ struct bench {
     uint64_t next_token;
     bool alone;            /* on the connections that bench_up makes */
     bool proxied;          /* likewise */
-    bool in_crowd;         /* likewise */
-    bool is_greeted;       /* with each TIME */
     const char *forwarder; /* of the next link, or NULL */
     bool of_jury;          /* likewise */
     bool in_order;         /* of the writes that are submitted */
     bool always;           /* of the reads */
     uint64_t last_seq;     /* that the server tells to an Attach */
     uint64_t view, term;
+    uint64_t sessions_count; /* of the cell, in each reply */
     bool has_lists;
     uint32_t ttl_ms; /* that it grants */
 };

@@ -1,5 +1,5 @@
-/* test_session_patience.c - how long a session with a short lease waits for a server
- * that is silent: no longer than leaves it the time to find the next leader. */
+/* test_session_patience.c - how long a session waits for a silent server. It must keep the time to
+ * find the next leader. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,6 +8,8 @@
 #include "tests/support/runner.h"
 
 enum { TTL_MS = 2000, BEAT_MS = TTL_MS / 3 + 1, SILENCE_MS = TTL_MS / 6 };
+
+enum { CROWD = 10000, CROWD_MS = 1500 }; /* sessions, and the time of their queue */
 
 static struct bench bench;
 static struct bench *const b = &bench;
@@ -172,12 +174,12 @@ static void test_session_patience__with_a_long_lease_it_is_what_it_is_at_most(vo
     bench_release(b);
 }
 
-static void lose_leader_in_crowd(void)
+static void open_among(uint64_t sessions_count)
 {
-    bench_open(b);
-    bench_down(b);
-    b->in_crowd = true;
-    bench_up(b);
+    bench_init(b);
+    b->term = 1;
+    b->sessions_count = sessions_count;
+    bench_attach(b);
 }
 
 static void assert_link_is_left_after(int64_t ms)
@@ -190,48 +192,44 @@ static void assert_link_is_left_after(int64_t ms)
     bench_release(b);
 }
 
-static void test_session_patience__an_attach_in_a_crowd_waits_longer_at_a_server_that_lives(void)
+static void test_session_patience__an_attach_waits_longer_among_more_sessions(void)
 {
-    lose_leader_in_crowd();
-    assert_link_is_left_after(BENCH_TTL_MS / 4);
-    lose_leader_in_crowd();
-    b->is_greeted = true;
-    assert_link_is_left_after(BENCH_TTL_MS / 2);
-}
-
-static void test_session_patience__keepalives_wait_longer_only_while_a_crowd_attaches(void)
-{
-    lose_leader_in_crowd();
-    bench_begun(b, ERR_OK);
-    assert_link_is_left_after(BENCH_TTL_MS / 2);
-    for (int renewals = 0; renewals <= 3; renewals++) {
-        lose_leader_in_crowd();
-        bench_begun(b, ERR_OK);
-        bench_beat(b, ERR_OK);
-        bench_beating_ms(b, renewals * BENCH_TTL_MS / 3);
-        assert_link_is_left_after(
-            BENCH_TTL_MS / 3 + (renewals < 3 ? BENCH_TTL_MS / 4 : CLIENT_SESSION_BEAT_TIMEOUT_MS));
+    const struct {
+        uint64_t sessions_count;
+        int64_t more_ms;
+    } cases[] = {{0, 0}, {100, 15}, {CROWD, CROWD_MS}, {UINT64_MAX, BENCH_TTL_MS / 2}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        open_among(cases[i].sessions_count);
+        bench_down(b);
+        bench_up(b);
+        assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS + cases[i].more_ms);
     }
 }
 
-static void lose_leader_in_balanced_crowd(void)
+static void test_session_patience__only_the_first_keepalive_waits_longer(void)
 {
-    bench_open(b);
+    open_among(CROWD);
     bench_down(b);
-    b->in_crowd = b->proxied = true;
     bench_up(b);
+    bench_begun(b, ERR_OK);
+    assert_link_is_left_after(CLIENT_SESSION_BEAT_TIMEOUT_MS + CROWD_MS);
+    open_among(CROWD);
+    bench_down(b);
+    bench_attach(b);
+    assert_link_is_left_after(BENCH_TTL_MS / 3 + CLIENT_SESSION_BEAT_TIMEOUT_MS);
 }
 
-static void test_session_patience__a_crowd_behind_a_proxy_keeps_time_for_other_servers(void)
+/* A firewall may have forgotten the standby connection too. */
+static void test_session_patience__after_silence_only_news_of_a_leader_lengthens_the_wait(void)
 {
-    lose_leader_in_balanced_crowd();
-    assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS);
-    lose_leader_in_balanced_crowd();
-    b->is_greeted = true;
-    assert_link_is_left_after(BENCH_TTL_MS / 4);
-    lose_leader_in_balanced_crowd();
-    bench_begun(b, ERR_OK);
-    assert_link_is_left_after(BENCH_TTL_MS / 4);
+    for (int has_news = 0; has_news <= 1; has_news++) {
+        open_among(CROWD);
+        bench_wait_ms(b, BENCH_TTL_MS / 3 + CLIENT_SESSION_BEAT_TIMEOUT_MS);
+        if (has_news)
+            bench_news(b, 2, "d:1");
+        bench_up(b);
+        assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS + has_news * CROWD_MS);
+    }
 }
 
 static void test_session_patience__between_a_jurys_links_keepalives_go_on(void)
@@ -293,9 +291,9 @@ int main(int argc, char **argv)
         TEST(test_session_patience__it_moves_to_the_leader_behind_its_forwarder),
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
-        TEST(test_session_patience__an_attach_in_a_crowd_waits_longer_at_a_server_that_lives),
-        TEST(test_session_patience__keepalives_wait_longer_only_while_a_crowd_attaches),
-        TEST(test_session_patience__a_crowd_behind_a_proxy_keeps_time_for_other_servers),
+        TEST(test_session_patience__an_attach_waits_longer_among_more_sessions),
+        TEST(test_session_patience__only_the_first_keepalive_waits_longer),
+        TEST(test_session_patience__after_silence_only_news_of_a_leader_lengthens_the_wait),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
         TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),

@@ -26,7 +26,7 @@ static void attach(uint64_t term, uint64_t sessions_count)
 {
     pass_ms(1);
     route_heard(&route);
-    route_attached(&route, &(struct route_lease){term, sessions_count, TTL_MS});
+    route_attached(&route, &(struct route_lease){term, sessions_count});
 }
 
 static void begin(bool is_local, uint64_t sessions_count)
@@ -50,6 +50,11 @@ static void begin(bool is_local, uint64_t sessions_count)
 static struct remote *standby(void)
 {
     return search.lookouts[0].follower;
+}
+
+static bool standby_is_used(void)
+{
+    return route.server == standby();
 }
 
 /* The leader's stream breaks, and the follower that is not the standby succeeds it. */
@@ -132,75 +137,44 @@ static void test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_
     CU_ASSERT(move_delay_ms(UINT64_MAX) <= 121000);
 }
 
-static void test_standby__it_is_used_through_an_election_but_not_for_longer(void)
+/* The old leader still has the client's connection, but may be about to stop. */
+static void test_standby__it_is_preferred_to_the_former_leader(void)
 {
-    begin(false, 1000);
-    pass_ms(TTL_MS + LATER_MS);
-    int64_t began_ns = search.now_ns;
-    for (change_leader(); route.server == standby() && search.now_ns - began_ns < ms_to_ns(TTL_MS);
-         change_leader()) {
-        pass_ms(250);
-        route_heard(&route);
-        pass_ms(0);
-        route_dead_end(&route);
-        remote_failed(&remotes[LEADER]);
-    }
-    CU_ASSERT(search.now_ns - began_ns >= ms_to_ns(TTL_MS / 8));
-    CU_ASSERT(search.now_ns - began_ns <= ms_to_ns(TTL_MS / 8 + 600));
-}
-
-static void test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake(void)
-{
-    for (uint64_t sessions_count = 99; sessions_count <= 100; sessions_count++) {
-        begin(false, sessions_count);
-        CU_ASSERT_FALSE(route.is_patient);
-        pass_ms(TTL_MS);
-        change_leader();
-        CU_ASSERT_EQUAL(route.is_patient, sessions_count == 100);
-        route_end(&route);
-        route_begin(&route, standby()); /* which has become the leader */
-        CU_ASSERT(!route.is_forwarded && route.is_patient == (sessions_count == 100));
-    }
-}
-
-static void lose_leader_in_crowd(void)
-{
-    begin(false, 1000);
-    pass_ms(TTL_MS + LATER_MS);
+    begin(false, 1);
+    pass_ms(LATER_MS);
     change_leader();
+    CU_ASSERT(standby_is_used());
 }
 
-static void test_standby__its_greeting_counts_only_until_it_has_failed(void)
+/* Many clients hear this in each election, so none of them may dial at once. */
+static void test_standby__one_without_a_leader_is_kept_until_another_has_connected(void)
 {
-    lose_leader_in_crowd();
+    begin(false, 1000);
+    pass_ms(TTL_MS + LATER_MS);
+    struct remote *cut_off = standby();
+    search_lookout_answered(cut_off, 0, NULL);
+    pass_ms(10);
+    CU_ASSERT(standby() == cut_off && dials_count == 2);
+    pass_ms(TTL_MS + LATER_MS);
+    CU_ASSERT(standby() != NULL && standby() != cut_off && dials_count == 3);
+    CU_ASSERT_EQUAL(cut_off->connections[0].state, DIAL_NONE);
+    CU_ASSERT_EQUAL(search_wake_at(&search), NEVER_NS);
+}
+
+static void test_standby__a_session_leaves_one_without_a_leader_until_it_names_the_next(void)
+{
+    begin(false, 1);
+    pass_ms(LATER_MS);
+    struct remote *heir = change_leader();
+    remote_failed(&remotes[LEADER]);
+    route_dead_end(&route);
+    change_leader();
+    CU_ASSERT_FALSE(standby_is_used());
     pass_ms(1);
-    (void)route_tick(&route, REACH_SERVER);
-    CU_ASSERT_TRUE(route_is_greeted(&route, true));
-    remote_failed(route.server);
-    (void)route_tick(&route, REACH_SERVER);
-    CU_ASSERT_FALSE(route_is_greeted(&route, true));
-}
-
-static void test_standby__an_old_greeting_does_not_excuse_its_silence(void)
-{
-    for (int part = 4; part >= 2; part /= 2) {
-        lose_leader_in_crowd();
-        pass_ms(1);
-        route.server->connections[0].heard_ns = search.now_ns;
-        pass_ms(TTL_MS / part);
-        route_silent(&route, route.since_ns);
-        CU_ASSERT_EQUAL(remote_failed_lately(route.server), part == 2);
-    }
-}
-
-static void test_standby__a_session_that_has_searched_for_long_waits_for_no_election(void)
-{
-    for (int is_late = 0; is_late < 2; is_late++) {
-        lose_leader_in_crowd();
-        pass_ms(TTL_MS / 4 - 1 + 2 * is_late);
-        route_dead_end(&route);
-        CU_ASSERT_EQUAL(remote_failed_lately(route.server), is_late);
-    }
+    search_lookout_answered(standby(), 2 * 65536 + heir->member, heir);
+    heir->connections[0].state = DIAL_CONNECTING;
+    change_leader();
+    CU_ASSERT(standby_is_used());
 }
 
 static void test_standby__its_keepalives_end_when_the_session_has_moved(void)
@@ -222,11 +196,9 @@ int main(int argc, char **argv)
         TEST(test_standby__a_local_user_is_not_forwarded),
         TEST(test_standby__it_is_given_up_while_descriptors_are_scarce),
         TEST(test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd),
-        TEST(test_standby__it_is_used_through_an_election_but_not_for_longer),
-        TEST(test_standby__a_session_in_a_crowd_is_patient_unless_it_needs_a_handshake),
-        TEST(test_standby__its_greeting_counts_only_until_it_has_failed),
-        TEST(test_standby__an_old_greeting_does_not_excuse_its_silence),
-        TEST(test_standby__a_session_that_has_searched_for_long_waits_for_no_election),
+        TEST(test_standby__it_is_preferred_to_the_former_leader),
+        TEST(test_standby__one_without_a_leader_is_kept_until_another_has_connected),
+        TEST(test_standby__a_session_leaves_one_without_a_leader_until_it_names_the_next),
         TEST(test_standby__its_keepalives_end_when_the_session_has_moved),
     };
     int result = run_suite("standby", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -85,26 +85,16 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},
-        {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'},
-        {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},
-        {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},
-        {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},
-        {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},
-        {"cells", no_argument, NULL, 'c'},
-        {"zookeeper", no_argument, NULL, 'z'},
-        {"search", no_argument, NULL, 'r'},
-        {"clients", required_argument, NULL, 'C'},
-        {"balanced", no_argument, NULL, 'A'},
-        {"count", no_argument, NULL, 'o'},
-        {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
+        {"zookeeper", no_argument, NULL, 'z'},     {"search", no_argument, NULL, 'r'},
+        {"clients", required_argument, NULL, 'C'}, {"balanced", no_argument, NULL, 'A'},
+        {"count", no_argument, NULL, 'o'},         {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {

@@ -70,8 +70,8 @@ struct connection {
 /* A stream to the leader. */
 struct uplink {
     struct relay *relay;
-    struct list link; /* in relay.uplinks */
-    struct route route;   /* to the leader */
+    struct list link;   /* in relay.uplinks */
+    struct route route; /* to the leader */
     uint32_t member;
     struct stream *stream; /* owned; NULL once dropped, and the end of the stream frees the rest */
     struct avl connections;

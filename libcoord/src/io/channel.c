@@ -45,9 +45,9 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
-    uint32_t member;     /* as in struct tls; constant once a byte has arrived */
-    struct buffer out;   /* frames that the socket has not taken */
-    int64_t heard_ns;    /* of the last read, or of the connect */
+    uint32_t member;   /* as in struct tls; constant once a byte has arrived */
+    struct buffer out; /* frames that the socket has not taken */
+    int64_t heard_ns;  /* of the last read, or of the connect */
     int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */

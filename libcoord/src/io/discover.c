@@ -80,7 +80,7 @@ static void learn_members(struct coord_client *c, const struct unary_found *foun
     bool is_forwarded = conn != NULL && begins_forwarded(found, asked, conn);
     struct client_search *search = search_enter(c);
     search->members_forward = from->level >= FORWARDING_LEVEL;
-    search_set_crowd(search, from->sessions_count);
+    search_set_spread(search, from->sessions_count);
     if (asked != NULL)
         asked->remote.is_mapped = asked->remote.member != 0 && asked->remote.member != from->id;
     if (is_forwarded)

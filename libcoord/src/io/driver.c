@@ -218,7 +218,7 @@ static void follow(struct coord_session *s)
         route_dead_end(&s->route);
     if (attaches)
         route_attached(&s->route, &(struct route_lease){.term = client_session_term(s->pure),
-                                                  .sessions_count = s->out.sessions_count});
+                                                        .sessions_count = s->out.sessions_count});
     route_look_out(search, &s->route, s->out.looks_out);
     if (is_over)
         route_close(search, &s->route);

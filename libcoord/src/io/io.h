@@ -197,7 +197,8 @@ void search_leave(struct coord_client *client);
 struct client_search *search_lock(struct coord_client *client);
 void search_unlock(struct coord_client *client);
 /* Within a step: opens the stream of a route that has just begun. */
-struct stream *conn_open_route(const struct route *w, const struct stream_calls *calls, void *owner);
+struct stream *conn_open_route(const struct route *w, const struct stream_calls *calls,
+                               void *owner);
 /* Within a step: carries out SEARCH_BEGIN_ERRAND. */
 void errand_begin(struct conn *c, const struct search_order *order);
 

@@ -191,7 +191,8 @@ static bool leg_tries_other_route(struct leg *l, const char *why)
     if (!stream_was_declined(l->stream))
         return false;
     (void)search_enter(l->unary->client);
-    enum route_verdict verdict = route_declined(&l->route, stream_cause(l->stream) == CAUSE_OUTDATED);
+    enum route_verdict verdict =
+        route_declined(&l->route, stream_cause(l->stream) == CAUSE_OUTDATED);
     search_leave(l->unary->client);
     if (verdict != ROUTE_AGAIN)
         return false;

@@ -56,7 +56,7 @@ struct unary_found {
     uint32_t turned_away_count; /* calls that a server has refused, for whatever reason */
 
     /* For a call that seeks the leader. */
-    struct route route;        /* its server is NULL if nobody was asked */
+    struct route route;    /* its server is NULL if nobody was asked */
     uint64_t term;         /* the last that the call has heard of, or 0 */
     const char *successor; /* the leader of that term, if the call has ended for it; or NULL */
     bool is_superseded;    /* the call has ended for a better connection */

@@ -1,8 +1,8 @@
 /* sessionless.c - sends the requests of a handle without a session to the leader, one by one.
  *
  * A request finds the leader as a session's Open does: search/leader_search.h chooses the servers
- * and the pauses, and search/route.h the route to each. A lookout ends the wait for a silent leader.
- * The client remembers the leader for later requests and sessions.
+ * and the pauses, and search/route.h the route to each. A lookout ends the wait for a silent
+ * leader. The client remembers the leader for later requests and sessions.
  *
  * A read can be repeated, so it goes to each server itself. A write follows a status request that
  * has found the leader, and is sent again only if it has certainly not been applied. */

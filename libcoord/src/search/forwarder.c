@@ -11,7 +11,8 @@ enum {
     PROBE_MS = 1000,
     PROBE_DOUBLINGS_MAX = 5,
     PROBE_WAIT_MS = 2000,
-    MEMBER_WAIT_MS_MIN = 10, /* for each later attempt: a refusal names its reason */
+    MEMBER_WAIT_MS_MIN =
+        10, /* each later attempt gets this, so that a refusal can name its reason */
 };
 
 /* ---- the members' own addresses ---- */
@@ -24,7 +25,7 @@ bool forwarder_is_used(const struct client_search *s)
 int64_t forwarder_wait_until(struct remote *member)
 {
     struct client_search *s = member->search;
-    int64_t first_ns = s->now_ns + search_patience_ns(s, SEARCH_DIRECT_MS);
+    int64_t first_ns = s->now_ns + search_timeout_ns(s, SEARCH_ATTEMPT_MS);
     if (!forwarder_is_used(s))
         return first_ns;
     if (member->is_proxy || member == s->forwarder)
@@ -67,13 +68,14 @@ static bool can_be_forwarded_to(const struct remote *member, enum route_kind kin
     return forwarder_is_used(s) || member == s->named_leader;
 }
 
-/* It stands, and a hedge replaces a connection to it that is of no use. */
+/* Returns whether `r` is the client's only endpoint, and accepts streams. The client then stays
+ * with it after a failure, because hedges replace a useless connection. */
 static bool is_only_balancer(const struct remote *r)
 {
     return r->search->given_count == 1 && forwarder_is_only_route(r) && r->broke_ns <= r->heard_ns;
 }
 
-/* Whoever seeks the leader goes on to other addresses, and so takes no forwarder that has just
+/* A stream that seeks the leader can try other addresses, so it takes no forwarder that has just
  * failed. */
 struct remote *forwarder_choose(struct remote *member, enum route_kind kind)
 {
@@ -101,8 +103,8 @@ struct remote *forwarder_remembered(struct remote *member, enum route_kind kind)
     return forwarder_choose(member, kind);
 }
 
-/* A change of leader brings all clients with a lease here at once, so these move at random times.
- */
+/* After a change of leader, all clients with a lease are forwarded at once. So their first probes
+ * get a random delay. */
 void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed)
 {
     struct client_search *s = member->search;
@@ -133,7 +135,7 @@ void probe_begin(struct remote *member)
     member->probe_ns = s->now_ns +
                        (ms_to_ns(PROBE_MS) << ns_min(member->probes_count, PROBE_DOUBLINGS_MAX)) +
                        standby_delay_ns(s);
-    member->probe_until_ns = s->now_ns + search_patience_ns(s, PROBE_WAIT_MS);
+    member->probe_until_ns = s->now_ns + search_timeout_ns(s, PROBE_WAIT_MS);
     member->probe_connection = remote_ask(member);
     (void)remote_begin_errand(member, ERRAND_PROBE);
 }

@@ -1,23 +1,24 @@
-/* hedges.c - further connections to a load balancer, while the present one is silent or of no use.
+/* hedges.c - further connections to a load balancer, while the present one is silent or reaches no
+ * leader.
  *
- * The balancer may pass each of them to a hung member, or to none. So the present connection stays
- * in use, and hedges are dialled one after the other until a server answers on one. That one
- * replaces it. */
+ * The balancer may pass each of them to a hung server too. So the present connection stays in use,
+ * and hedges are dialled at intervals. The first hedge on which a server answers replaces it. */
 #include "libcoord/src/search/inner.h"
 
 enum {
     HEDGE_MORE_MS = 40,  /* each hedge lengthens the time until the next */
-    HEDGE_MS_MAX = 1000, /* also from the start, if the members' own addresses may work */
+    HEDGE_MS_MAX = 1000, /* the first waits that long too if the members' own addresses may work */
 };
 
 int64_t hedges_interval_ns(const struct remote *r)
 {
-    int64_t ms = forwarder_is_only_route(r) ? SEARCH_DIRECT_MS : HEDGE_MS_MAX;
+    int64_t ms = forwarder_is_only_route(r) ? SEARCH_ATTEMPT_MS : HEDGE_MS_MAX;
     ms += HEDGE_MORE_MS * (int64_t)r->hedges.dialled_count;
-    return search_patience_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
+    return search_timeout_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
 }
 
-/* A forwarder greets each stream at once, however slow the leader is. */
+/* A forwarder sends its response headers at once, however slow the leader is. So any bytes from it
+ * show that the connection works. */
 static bool is_silent(const struct remote *r)
 {
     const struct dialled *c = &r->connections[0];
@@ -28,7 +29,8 @@ static bool is_silent(const struct remote *r)
 static bool are_still_wanted(const struct remote *r)
 {
     return !r->search->is_closed && (r->is_misled || is_silent(r)) &&
-           (r->users_count > 0 || r->search->now_ns - r->hedges.used_ns < ms_to_ns(SEARCH_LINGER_MS));
+           (r->users_count > 0 ||
+            r->search->now_ns - r->hedges.used_ns < ms_to_ns(SEARCH_LINGER_MS));
 }
 
 void hedges_stop(struct remote *r)

@@ -158,8 +158,8 @@ static void choose(struct leader_search *f, uint32_t endpoint)
     f->tried_count++;
 }
 
-/* The next server in turn that is not to be avoided. Wherever redirects led in between: else two
- * servers that know no better than to name each other would be all that is ever asked. */
+/* Chooses the next server in turn that is not skipped. Redirects do not move the turn. Otherwise
+ * two servers that name each other could be the only ones that are ever asked. */
 static bool choose_in_turn(struct leader_search *f, int64_t now_ns)
 {
     CHECK(f->endpoints_count > 0);

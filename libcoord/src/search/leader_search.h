@@ -37,7 +37,7 @@ struct leader_search {
     struct list_version members;
     uint32_t listed_credit;   /* failures until unlisted endpoints are tried too */
     uint32_t pauses_count;    /* since the leader was last found */
-    uint32_t turn;            /* the endpoint that was tried last of itself, not for a redirect */
+    uint32_t turn;            /* the last endpoint that was chosen in turn, and not by a redirect */
     uint32_t tried_count;     /* endpoints since the last pause, or since the leader was found */
     uint32_t redirects_count; /* in a row */
     uint32_t draw;            /* random: where the turn begins when the leader is lost */
@@ -47,13 +47,13 @@ struct leader_search {
     struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
 };
 
-/* Of a zeroed search. Reads the config's endpoints, `leader` and `round_trip_ms`. The first server
- * is chosen by leader_search_resume. */
+/* Initializes a zeroed search. Reads the config's endpoints, `leader` and `round_trip_ms`. The
+ * first server is chosen by leader_search_resume. */
 void leader_search_init(struct leader_search *f, const struct client_session_config *config,
                         struct prng *prng);
 void leader_search_release(struct leader_search *f);
 
-/* Borrowed until the search changes. */
+/* Returns the current server's address, which is borrowed until the search changes. */
 static inline const char *leader_search_address(const struct leader_search *f)
 {
     return f->endpoints[f->current].address;
@@ -63,7 +63,7 @@ static inline const char *leader_search_address(const struct leader_search *f)
 void leader_search_forwarded(struct leader_search *f, const char *address);
 /* The stream is replaced by one to this address; NULL: to the current server. */
 void leader_search_again(struct leader_search *f, const char *address);
-/* How long the current server gets to answer. */
+/* Returns how long the current server gets to answer. */
 uint32_t leader_search_timeout_ms(const struct leader_search *f);
 
 /* Returns the length of the pause. leader_search_resume ends it, and chooses a server. */
@@ -79,8 +79,8 @@ bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_m
  * *ret_leader is the address if it is that of another server, and else "". */
 bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
                             bool proxied, const char **ret_leader);
-/* News of a later leader. False, and no pause, if the address is invalid, or if it is the current
- * one and the caller is just asking there. */
+/* Chooses a later leader that a follower has named. Returns false if the address is invalid, or if
+ * the caller is already asking there. No pause follows then. */
 bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
 /* The current server leads. */
 void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng);

@@ -1,7 +1,8 @@
 /* lookout.c - a client's streams to followers, on which it learns of the next leader.
  *
- * While any route looks out, there are up to two. A client with a lasting session always has one, and
- * its connection is the standby (standby.c). All sessions get the news with their next tick. */
+ * While any route asks for lookouts, there are up to two. A client with a lasting session always
+ * has one, and its connection is the standby (standby.c). All sessions get the news with their next
+ * tick. */
 #include "libcoord/src/search/inner.h"
 
 enum {
@@ -17,7 +18,7 @@ static bool is_looking(const struct client_search *s)
     return s->looking_count > 0 || s->looking_until_ns > s->now_ns;
 }
 
-static bool has_server(const struct lookout *l)
+static bool is_connected(const struct lookout *l)
 {
     return l->follower != NULL && l->follower->number == l->connection &&
            l->follower->connections[0].ready_ns != 0;
@@ -45,9 +46,10 @@ static void begin_pause(struct client_search *s, struct lookout *l)
     l->delay_ns = standby_delay_ns(s);
 }
 
+/* Gives the follower up. A stream that has lasted a while ends the row of failures. */
 static void pass_over(struct client_search *s, struct lookout *l)
 {
-    bool has_settled = has_server(l) && s->now_ns - l->since_ns >= ms_to_ns(SEARCH_TRUSTED_MS);
+    bool has_settled = is_connected(l) && s->now_ns - l->since_ns >= ms_to_ns(SEARCH_TRUSTED_MS);
     hang_up(s, l);
     l->failures_count = has_settled ? 0 : l->failures_count + 1;
     begin_pause(s, l);
@@ -63,12 +65,13 @@ static uint32_t count_listed(const struct client_search *s)
     return count;
 }
 
-/* A proxy's connection may end at the leader. */
+/* A proxy is no candidate, because it may pass the connection to the leader. */
 static bool is_candidate(const struct client_search *s, const struct lookout *l,
                          const struct remote *r)
 {
-    return r->is_listed && r != s->term_leader && !remote_leads_term(r, s->term) && r != s->awaited &&
-           r != other_than(s, l)->follower && !r->is_proxy && !forwarder_hides(r);
+    return r->is_listed && r != s->term_leader && !remote_leads_term(r, s->term) &&
+           r != s->awaited && r != other_than(s, l)->follower && !r->is_proxy &&
+           !forwarder_hides(r);
 }
 
 /* Returns a random candidate, so that the standbys spread evenly, or NULL if there is none. One
@@ -85,7 +88,8 @@ static struct remote *choose_follower(struct client_search *s, const struct look
     return chosen[0] != NULL ? chosen[0] : chosen[1];
 }
 
-/* The follower is used before the old stream ends, so that the two can share a connection. */
+/* Opens a stream to the follower. The old stream ends afterwards, so a connection that both use
+ * stays open. */
 static void ask(struct client_search *s, struct lookout *l, struct remote *follower)
 {
     uint32_t connection = remote_use(follower);
@@ -121,11 +125,11 @@ static int64_t backed_off_ns(const struct lookout *l, int64_t wait_ns)
  * for the news, the connection's own timeouts suffice. */
 static int64_t due_ns(const struct client_search *s, const struct lookout *l)
 {
-    if (l->follower != NULL && (has_server(l) || !is_looking(s)))
+    if (l->follower != NULL && (is_connected(l) || !is_looking(s)))
         return NEVER_NS;
     if (l->follower != NULL)
-        return backed_off_ns(l, search_patience_ns(s, SEARCH_DIRECT_MS)) + s->spread_ns;
-    bool is_urgent = is_looking(s) && !has_server(other_than(s, l));
+        return backed_off_ns(l, search_timeout_ns(s, SEARCH_ATTEMPT_MS)) + s->spread_ns;
+    bool is_urgent = is_looking(s) && !is_connected(other_than(s, l));
     return backed_off_ns(l, ms_to_ns(PAUSE_MS)) + (is_urgent ? 0 : l->delay_ns);
 }
 
@@ -147,9 +151,9 @@ static void advance(struct client_search *s, struct lookout *l)
 void lookouts_tick(struct client_search *s)
 {
     struct lookout *first = &s->lookouts[0], *second = &s->lookouts[1];
-    if (first->is_leaderless && has_server(second))
+    if (first->is_leaderless && is_connected(second))
         pass_over(s, first);
-    if (!has_server(first) && has_server(second)) {
+    if (!is_connected(first) && is_connected(second)) {
         const struct lookout standing = *second;
         *second = *first;
         *first = standing;
@@ -241,7 +245,7 @@ static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
 static void take_no_leader(struct client_search *s, struct lookout *l)
 {
     remote_failed(l->follower);
-    if (has_server(other_than(s, l))) {
+    if (is_connected(other_than(s, l))) {
         pass_over(s, l);
         return;
     }

@@ -131,8 +131,8 @@ void remote_refused(struct remote *r, uint32_t connection, bool has_other_addres
         r->is_doubted = true;
 }
 
-/* During an election every server leads nowhere, and new handshakes would only delay the Attach.
- * So a connection that has forwarded is replaced only if it fails again after that time. */
+/* During an election no server has a leader, and new handshakes would only delay the Attach. So a
+ * proxy's connection that has forwarded before is kept for ELECTION_MS. */
 static bool may_await_election(struct remote *r)
 {
     if (r->dead_end_ns <= r->led_ns)
@@ -141,8 +141,9 @@ static bool may_await_election(struct remote *r)
            r->search->now_ns - r->dead_end_ns < ms_to_ns(ELECTION_MS);
 }
 
-/* A proxy that balances streams may pass the next one to the leader. And if the members' own
- * addresses may work, a new connection to the proxy is not urgent. */
+/* Returns when to replace a proxy's connection that has missed the leader. That is not urgent if
+ * the members' own addresses may work, or if the proxy has just passed another stream of this
+ * connection to the leader. */
 static int64_t kept_until_ns(const struct remote *r)
 {
     int64_t kept_ns = forwarder_is_only_route(r) ? 0 : hedges_interval_ns(r);
@@ -159,16 +160,15 @@ void remote_misled(struct remote *r, uint32_t connection)
 
 /* ---- silence ---- */
 
-/* A connection that is not ready has its own timeouts. */
-static bool stands(const struct remote *r)
+static bool is_ready(const struct remote *r)
 {
     return r->connections[0].state == DIAL_READY;
 }
 
-/* A tunnel on the way may have lost its other side and still take all that is sent. A PING finds
- * out, but a lease may be over by then. Mostly it is the server that is slow, and many connections
- * would not help it. So a connection is kept while the server answers anybody, and while it is new,
- * unless a proxy may choose a better server for the next one. */
+/* A tunnel or firewall may drop all that is sent. A PING would find that out, but a lease may be
+ * over by then, so a silent connection is replaced. More often the server is slow, and new
+ * connections would not help it. So a connection stays if it is new, or if another of its streams
+ * has had an answer. A proxy's connection gets hedges, which may reach a better server. */
 void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
 {
     int64_t now_ns = r->search->now_ns;
@@ -178,8 +178,8 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
     if (is_silent && r->is_proxy) {
         r->hedges.silent_ns = ns_max(r->hedges.silent_ns, since_ns);
         /* A forwarder gets a moment to show that only the leader is slow. */
-        hedges_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_DIRECT_MS)));
-    } else if (is_silent && stands(r) && age_ns(r) >= ms_to_ns(SEARCH_TRUSTED_MS)) {
+        hedges_want(r, now_ns + ns_min((now_ns - since_ns) / 4, ms_to_ns(SEARCH_ATTEMPT_MS)));
+    } else if (is_silent && is_ready(r) && age_ns(r) >= ms_to_ns(SEARCH_TRUSTED_MS)) {
         r->is_doubted = true;
     }
     /* The KeepAlives may end at another server than the streams that are heard. */
@@ -187,10 +187,11 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
         (void)search_order(r, SEARCH_END_BEATS);
 }
 
-/* Its own deadline may have been short: what counts is how long any call has waited. */
+/* The call's deadline may have been short, so the longest wait of any call counts. A connection
+ * that is not ready has its own timeouts. */
 void remote_unanswered(struct remote *r, uint32_t connection)
 {
-    if (!stands(r))
+    if (!is_ready(r))
         r->asked_ns = 0; /* nobody was asked yet */
     else if (r->search->now_ns - r->asked_ns >= ms_to_ns(SEARCH_SILENCE_MS))
         remote_doubt(r, connection, r->asked_ns);

@@ -24,7 +24,7 @@ static struct remote *standby_for(const struct route *w)
     return w->kind == ROUTE_SESSION ? standby_choose(w->target) : NULL;
 }
 
-/* NULL: the target's own address. */
+/* Returns the forwarder to begin with, or NULL for the target's own address. */
 static struct remote *first_choice(struct route *w)
 {
     if (is_direct(w))
@@ -98,7 +98,8 @@ bool route_is_superseded(const struct route *w)
     return w->server->superseded >= w->connection;
 }
 
-/* For a client that knows no proxy, a member that accepts connections is merely slow. */
+/* The target has not answered in time at its own address. If the client knows no proxy, a member
+ * that accepts TCP connections is merely slow, and the stream stays with it. */
 static enum route_verdict stop_waiting(struct route *w, enum route_reach reach)
 {
     bool uses_forwarder = forwarder_is_used(w->target->search);
@@ -107,7 +108,7 @@ static enum route_verdict stop_waiting(struct route *w, enum route_reach reach)
         forwarder = forwarder_choose(w->target, w->kind);
     /* Another connection may become ready first. */
     bool asks_again = w->kind == ROUTE_SESSION && reach < REACH_LOCAL;
-    w->wake_ns = asks_again ? w->target->search->now_ns + ms_to_ns(SEARCH_DIRECT_MS) : NEVER_NS;
+    w->wake_ns = asks_again ? w->target->search->now_ns + ms_to_ns(SEARCH_ATTEMPT_MS) : NEVER_NS;
     if (forwarder != NULL)
         return again_through(w, forwarder);
     bool goes_on = uses_forwarder && route_seeks_leader(w->kind) && reach != REACH_SERVER;
@@ -135,8 +136,8 @@ enum route_verdict route_tick(struct route *w, enum route_reach reach)
     return w->wake_ns <= w->target->search->now_ns ? stop_waiting(w, reach) : ROUTE_STAYS;
 }
 
-/* A call for a member goes to its own address again. That may merely be slow, and otherwise yields
- * the reason for the failure. */
+/* If a forwarder declines a call for a member, the call goes to the member's own address again.
+ * That address may merely have been slow. Otherwise it yields the reason for the failure. */
 enum route_verdict route_declined(struct route *w, bool is_outdated)
 {
     if (w->is_forwarded && !route_seeks_leader(w->kind)) {
@@ -177,8 +178,8 @@ void route_leads(const struct route *w)
         search_set_leader(s, w->target);
 }
 
-/* The forwarder may lead itself. And it passes a stream for a proxy on to whichever member leads.
- */
+/* Returns the member that has taken the session. That need not be the target: the forwarder may
+ * lead itself, and a standby passes a stream for a proxy on to whichever member leads. */
 static struct remote *leader_behind(const struct route *w, uint64_t term)
 {
     if (remote_leads_term(w->server, term))

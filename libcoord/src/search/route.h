@@ -1,10 +1,9 @@
-/* route.h - the route of one stream to one member: to its own address, or through a server that
- * forwards.
+/* route.h - how one stream reaches one member: at its own address, or through a forwarder.
  *
  * Pure, and a part of the search (search.h). A stream goes to the member's address first. If it has
  * certainly not arrived there, it goes through a forwarder. A session takes a forwarder at once if
- * that saves it a handshake. The caller opens a stream to `server`
- * after route_begin, and reports what becomes of it. Its fields may be read outside a step. */
+ * that saves it a handshake. After route_begin, the caller opens a stream to `server`, and reports
+ * what becomes of it. The fields of a route may be read outside a step. */
 #ifndef LIBCOORD_ROUTE_H
 #define LIBCOORD_ROUTE_H
 
@@ -14,9 +13,10 @@ enum route_kind {
     ROUTE_MEMBER,  /* a call for this member */
     ROUTE_SURVEY,  /* the same, but a port mapping may lead it to another member */
     ROUTE_ADDRESS, /* a call for whoever is at the address; it is never forwarded */
-    /* These seek the leader. The caller tries other members if the route fails (leader_search.h). */
+    /* These seek the leader. The caller tries other members if the route fails (leader_search.h).
+     */
     ROUTE_WRITE, /* a call that must not be repeated */
-    ROUTE_READ,  /* one that may be, so it ends when there is a better route */
+    ROUTE_READ,  /* a call that may be repeated, so it ends when there is a better route */
     ROUTE_SESSION,
 };
 static inline bool route_seeks_leader(enum route_kind kind)
@@ -27,26 +27,28 @@ static inline bool route_seeks_leader(enum route_kind kind)
 /* How far the stream's connection has come. REACH_LOCAL is a connected UNIX socket. */
 enum route_reach { REACH_NOTHING, REACH_SOCKET, REACH_LOCAL, REACH_SERVER };
 
-/* Begins zeroed but for `kind`. After route_end it still says where the last stream went. */
+/* The caller zeroes a route, and sets its `kind`. After route_end it still says where the last
+ * stream went. */
 struct route {
     enum route_kind kind;
     struct remote *target, *server; /* borrowed; the second forwards to the first, or is the same */
     uint32_t connection;            /* of `server` */
     bool is_open;
     bool is_forwarded;
-    bool is_by_standby; /* it is forwarded to save a handshake */
+    bool is_by_standby; /* the stream is forwarded only to save a handshake */
     bool has_lease;     /* its session is counted in the search; this outlasts a stream */
-    uint32_t member;    /* the target's id for the forwarder; 0: it has none yet, and leads */
-    bool is_proxied;    /* `server` is a proxy */
-    bool is_alone;      /* nobody else used the connection when it began */
-    bool begins;        /* no session is attached on it */
-    bool may_detour;    /* a forwarder may still take over */
-    bool looks_out;     /* counted in the search; it outlasts a stream */
-    int64_t since_ns;   /* of route_begin */
-    int64_t wake_ns;    /* route_tick is due then */
+    uint32_t
+        member; /* the target's id for the forwarder; 0: unknown, so it is named as the leader */
+    bool is_proxied;  /* `server` is a proxy */
+    bool is_alone;    /* nobody else used the connection when it began */
+    bool begins;      /* no session has attached on the stream yet */
+    bool may_detour;  /* a forwarder may still take over */
+    bool looks_out;   /* it asks for lookouts; this outlasts a stream */
+    int64_t since_ns; /* of route_begin */
+    int64_t wake_ns;  /* route_tick is due then */
     /* What the next route_begin does, after ROUTE_AGAIN. */
     bool is_bound;
-    struct remote *detour; /* then; NULL: the target's own address */
+    struct remote *detour; /* if is_bound: the forwarder, or NULL for the target's own address */
 };
 
 enum route_verdict {
@@ -56,28 +58,30 @@ enum route_verdict {
 };
 
 void route_begin(struct route *w, struct remote *target);
-/* The server has refused the stream unseen, and gets another. */
+/* Begins the same route again, after the server has refused the stream without reading it. */
 void route_renew(struct route *w);
 void route_end(struct route *w);
-/* Its session is over. */
+/* Reports that the route's session is over. */
 void route_close(struct client_search *s, struct route *w);
 
-/* At wake_ns and after SEARCH_WAKE. No connection may become ready between this call and the drop
- * of the stream. */
+/* Looks for a better route. Call it at wake_ns and after SEARCH_WAKE. No connection may become
+ * ready between this call and the drop of the stream. */
 enum route_verdict route_tick(struct route *w, enum route_reach reach);
-/* The stream has ended, and no server of the cell has acted on it. `is_outdated`: the server is of
- * an earlier epoch. */
+/* Reports that the stream has ended, and that no server of the cell has acted on it. `is_outdated`:
+ * the server is of an earlier epoch. */
 enum route_verdict route_declined(struct route *w, bool is_outdated);
-/* Another connection to the server has answered while this one was silent. */
+/* Returns whether a hedge has replaced the route's silent connection. */
 bool route_is_superseded(const struct route *w);
-/* The forwarder that a new route to the target would take, or NULL. */
+/* Returns the forwarder that a new route to the target would take, or NULL. */
 struct remote *route_forwarder(struct remote *target, enum route_kind kind);
+
+/* ---- the caller's reports ---- */
 
 /* A message has come on a session's stream. */
 void route_heard(struct route *w);
 /* A call has got its answer. */
 void route_answered(struct route *w);
-/* That answer was the leader's. */
+/* The leader has answered a call. */
 void route_leads(const struct route *w);
 /* What the leader's answer to Open or Attach says. Leaders of earlier releases leave out the term
  * or the count, which are then 0. */
@@ -87,13 +91,13 @@ struct route_lease {
 };
 /* The leader has taken the stream. `lease` is NULL if that is no session's. */
 void route_attached(struct route *w, const struct route_lease *lease);
-/* The server leads nowhere: it knows no leader, or does not forward to it. */
+/* The server knows no leader, or does not forward to it. */
 void route_dead_end(const struct route *w);
 /* The server has refused a call, for whatever reason. */
 void route_turned_away(const struct route *w);
-/* A session has had no answer since then. */
+/* A session has had no answer since that time. */
 void route_silent(const struct route *w, int64_t since_ns);
-/* A call has had none until its deadline. */
+/* A call has had no answer until its deadline. */
 void route_timed_out(const struct route *w);
 /* No member has named a leader since then. Proxies get new connections. */
 void route_none_found(struct client_search *s, int64_t since_ns);

@@ -11,7 +11,7 @@ void search_init(struct client_search *s, uint64_t seed)
     *s = (struct client_search){.lookouts_due_ns = NEVER_NS};
     list_init(&s->remotes);
     prng_init(&s->prng, seed);
-    search_set_crowd(s, 0);
+    search_set_spread(s, 0);
 }
 
 void search_release(struct client_search *s)

@@ -1,10 +1,11 @@
-/* search.h - a client's search for the leader: whom it dials, waits for, uses and drops.
+/* search.h - a client's search for the leader: which servers it dials, waits for, uses and drops.
  *
- * Pure. One state machine serves all sessions and calls of a client (README.md has the rules). Each
- * step has three parts:
+ * Pure. One state machine serves all sessions and calls of a client. README.md defines its terms
+ * and lists its rules. Each step has three parts:
  *
  *   1. The caller sets the time with search_begin_step, and updates the state of each connection.
- *   2. It reports what has happened, or asks for a route, with a function of this header or of route.h.
+ *   2. It reports what has happened, or asks for a route, with a function of this header or of
+ * route.h.
  *   3. It carries out `orders` in their order, and calls search_tick no later than search_wake_at.
  *
  * io/conn.c does that with sockets, and tests/sim/search in virtual time. */
@@ -17,11 +18,13 @@
 #include "libcoord/base/units.h"
 
 enum {
-    SEARCH_TRUSTED_MS = 2000,  /* so long a new connection is not given up for silence */
-    SEARCH_SILENCE_MS = 1000,  /* nor one on which calls have been waiting for less */
-    SEARCH_DIRECT_MS = 250,    /* for a member's own address, before a forwarder is asked */
-    SEARCH_AVOIDED_MS = 10000, /* so long a server that gave no answer is asked last */
-    SEARCH_LINGER_MS = 2000, /* after the last call, lookouts and hedges go on for the next */
+    SEARCH_TRUSTED_MS = 2000, /* a younger connection is not replaced for silence */
+    SEARCH_SILENCE_MS = 1000, /* nor is one on which calls have waited for less than this */
+    /* The time that an attempt to connect gets before a forwarder, a hedge or another follower is
+     * tried. RFC 8305 calls it the connection attempt delay. */
+    SEARCH_ATTEMPT_MS = 250,
+    SEARCH_AVOIDED_MS = 10000, /* a server that gave no answer is asked last for this long */
+    SEARCH_LINGER_MS = 2000,   /* lookouts and hedges outlast a call by this, to serve the next */
     SEARCH_HEDGES_MAX = 8,     /* of one server; a further one replaces the oldest */
     /* A cell of five survives the loss of its leader and one follower, so two are asked. */
     SEARCH_LOOKOUTS_MAX = 2,
@@ -38,10 +41,10 @@ enum dial_state {
 /* One connection. The caller keeps all but since_ns up to date, unless the state is DIAL_NONE. */
 struct dialled {
     enum dial_state state;
-    bool is_full; /* a further stream would have to wait; only of a proxy */
+    bool is_full; /* only of a proxy: it allows no further stream on this connection */
     int64_t since_ns;
-    int64_t ready_ns;    /* 0: it has never been ready */
-    int64_t heard_ns;    /* when the last bytes came */
+    int64_t ready_ns; /* 0: it has never been ready */
+    int64_t heard_ns; /* when the last bytes came */
 };
 
 /* The streams that the search opens for itself. A server has at most one of each. */
@@ -66,23 +69,24 @@ struct remote {
     /* remote.c. The first connection is the one in use, and the others are hedges. */
     struct dialled connections[1 + SEARCH_HEDGES_MAX];
     uint32_t number;        /* of the first connection; it rises with each new one */
-    uint32_t users_count;   /* routes, calls and errands */
-    uint32_t errands_count; /* of these */
+    uint32_t users_count;   /* the routes, calls and errands that use it */
+    uint32_t errands_count; /* the errands among them */
     bool is_doubted;        /* the connection may be dead, so the next user gets another */
     bool is_misled;         /* a proxy has passed the connection to a server that does not lead */
     bool has_turned_away;   /* the server of this connection has refused a call */
     bool forwards;          /* it has forwarded a session, so it forwards the KeepAlives too */
     int64_t asked_ns;       /* when the first call after heard_ns began on this connection */
     int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
-    int64_t dead_end_ns;    /* of the first remote_misled after that */
+    int64_t dead_end_ns;    /* when remote_misled was first called after that */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
     uint32_t superseded;    /* the last connection that was silent while a hedge was not */
 
     struct hedges { /* hedges.c */
         bool are_wanted;
-        uint32_t dialled_count; /* since they are wanted */
-        int64_t next_ns, used_ns;
-        int64_t silent_ns; /* since when somebody has waited in vain on the connection; or 0 */
+        uint32_t dialled_count; /* since hedges became wanted */
+        int64_t next_ns;        /* when the next one is dialled */
+        int64_t used_ns;        /* when a stream last asked for them */
+        int64_t silent_ns;      /* since when somebody has waited in vain on the connection; or 0 */
     } hedges;
 
     /* forwarder.c */
@@ -90,19 +94,19 @@ struct remote {
     int64_t probe_ns;     /* when its own address is tried again */
     uint32_t probes_count;
     int64_t probe_until_ns;    /* 0: no probe is under way */
-    uint32_t probe_connection; /* its number */
+    uint32_t probe_connection; /* the number of the probe's connection */
 };
 
 /* A stream on which a follower names the next leader. */
 struct lookout {
     struct remote *follower; /* borrowed; NULL: there is no stream */
-    uint32_t connection;     /* its number */
-    uint64_t after_term;     /* of its request */
+    uint32_t connection;     /* the number of the stream's connection */
+    uint64_t after_term;     /* the follower reports only a later term */
     uint32_t failures_count; /* streams in a row that ended soon, and without news */
     int64_t since_ns;        /* when the last stream began or failed */
-    int64_t delay_ns;        /* of the next dial, if that can wait */
+    int64_t delay_ns;        /* the random delay of the next dial, unless that is urgent */
     bool is_standby;         /* the follower knows that it may end the stream to make room */
-    bool is_leaderless;      /* the follower has had no leader for too long */
+    bool is_leaderless;      /* the follower has said that it has no leader */
 };
 
 struct search_order {
@@ -114,7 +118,8 @@ struct search_order {
         SEARCH_PROMOTE,
         SEARCH_NEXT_ADDRESS, /* the next dial prefers another address of the server's name */
         SEARCH_END_BEATS,    /* drop the stream of KeepAlives */
-        SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout has the last two */
+        SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout also has .after_term and
+                                .is_standby */
         SEARCH_END_ERRAND,   /* .errand */
         SEARCH_WAKE,         /* every session and call gets a tick soon; no .remote */
     } kind;
@@ -142,20 +147,21 @@ struct client_search {
     int64_t named_leader_ns;
     struct remote *forwarder; /* the last that has forwarded for this client */
     bool has_proxy;
-    int64_t members_until_ns; /* forwarder.c; 0: no member's address has failed */
+    int64_t
+        members_until_ns; /* the end of the wait for members' own addresses; 0: none has failed */
 
     /* standby.c */
     uint32_t sessions_count; /* of this client, with a lease */
     int64_t spread_ns; /* the time in which all clients together may make one handshake each */
-    int64_t scarce_until_ns;
-    int64_t standby_ns; /* from then on its sessions count as lasting */
+    int64_t scarce_until_ns; /* see search_set_scarce */
+    int64_t standby_ns;      /* when the client first dials a standby */
 
     /* lookout.c */
     uint64_t term; /* the last that is known; 0: none */
     struct remote *term_leader;
-    struct remote *awaited;   /* by the route that began to look out last */
-    uint32_t looking_count;   /* routes */
-    int64_t looking_until_ns; /* if there are none */
+    struct remote *awaited;   /* the silent server of the latest route that asked for lookouts */
+    uint32_t looking_count;   /* the routes that ask for lookouts */
+    int64_t looking_until_ns; /* lookouts stay until then, although no route asks for them */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
 
@@ -166,7 +172,7 @@ struct client_search {
 
 void search_init(struct client_search *s, uint64_t seed);
 void search_release(struct client_search *s);
-/* Two steps never have the same time, so times show the order of events. */
+/* Sets the time. Two steps never have the same time, so times show the order of events. */
 void search_begin_step(struct client_search *s, int64_t now_ns);
 void search_tick(struct client_search *s);
 int64_t search_wake_at(const struct client_search *s);
@@ -175,8 +181,8 @@ void search_close(struct client_search *s);
 /* Asserts SR1 to SR3 of README.md. For tests. */
 void search_check(const struct client_search *s);
 
-/* The caller has set its address, keeps_identity, may_be_local and is_given, and zeroed the rest.
- */
+/* Adds a server. The caller has set its address, keeps_identity, may_be_local and is_given, and
+ * zeroed the rest. */
 void search_add(struct client_search *s, struct remote *r);
 static inline struct remote *search_next(const struct client_search *s, const struct remote *after)
 {
@@ -184,52 +190,55 @@ static inline struct remote *search_next(const struct client_search *s, const st
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not see list_remove change the head */
     return at != &s->remotes ? container_of(at, struct remote, link) : NULL;
 }
-/* A later member list. */
+/* Replaces the member list. */
 void search_set_members(struct client_search *s, struct remote *const *members, const uint32_t *ids,
                         uint32_t count);
-/* Until then the process has few descriptors left, and keeps no standby. */
+/* Gives the standby up until that time, because the process has few descriptors left. */
 void search_set_scarce(struct client_search *s, int64_t until_ns);
-/* The cell has so many sessions. */
-void search_set_crowd(struct client_search *s, uint64_t sessions_count);
-/* A server has named this leader, or none. */
+/* Computes the spread from the number of sessions in the cell. */
+void search_set_spread(struct client_search *s, uint64_t sessions_count);
+/* Records the leader that a server has named. NULL: it knows none. */
 void search_note_leader(struct client_search *s, struct remote *leader);
-/* Later sessions and calls go there first. Closes the connections that nobody uses. */
+/* Sends later sessions and calls to this leader first, and closes the connections that nobody uses.
+ */
 void search_set_leader(struct client_search *s, struct remote *leader);
 void search_forget_leader(struct client_search *s, const struct remote *leader);
-/* The client keeps its connection to the forwarder, as if the leader's address had failed. */
+/* Sends later calls to this leader through the forwarder, as if the leader's address had failed. */
 void search_set_leader_behind(struct client_search *s, struct remote *leader,
                               struct remote *forwarder);
 /* Each server that has refused a call gets a new connection for the next one, which a load balancer
  * may pass to another server. With `redials` false they keep theirs. */
 void search_review_refusals(struct client_search *s, bool redials);
 
-/* The answer to a lookout. The term is 0 if the follower has no leader. `leader` may be NULL. */
+/* Reports a lookout's answer. The term is 0 if the follower has no leader. `leader` may be NULL. */
 void search_lookout_answered(struct remote *follower, uint64_t term, struct remote *leader);
 void search_lookout_ended(struct remote *follower);
 void search_probe_ended(struct remote *member, bool is_answered);
 
-/* ---- one server, for those who need no route (route.h) ---- */
+/* ---- one server, for callers that need no route (route.h) ---- */
 
 /* Makes the caller a user of the first connection until remote_leave, and returns its number. */
 uint32_t remote_ask(struct remote *r);
 void remote_leave(struct remote *r);
-/* A stream of KeepAlives begins. It is no user. */
+/* Provides a connection for a new stream of KeepAlives, which does not count as a user. */
 void remote_begin_beats(struct remote *r);
 void remote_beats_heard(struct remote *r);
-/* A message has come over this connection. */
+/* Reports that a message has come over this connection. */
 void remote_heard(struct remote *r, uint32_t connection);
-/* The caller has waited in vain on this connection since then. */
+/* Reports that the caller has had no answer on this connection since that time. */
 void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns);
-/* A call has done so until its deadline. */
+/* Reports that a call has had no answer on this connection until its deadline. */
 void remote_unanswered(struct remote *r, uint32_t connection);
-/* It has refused the certificate. A new connection follows soon: it may have new TLS files. */
+/* Reports that the server has refused the client's certificate. A new connection follows soon,
+ * because either side may get new TLS files. */
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address);
-/* The server that answered on this connection does not lead. */
+/* Reports that the server on this connection neither leads nor forwards to the leader. */
 void remote_misled(struct remote *r, uint32_t connection);
-/* It gave no answer, or none in time. */
+/* Reports that the server gave no useful answer in time. */
 void remote_failed(struct remote *r);
-/* It did so a moment ago, and has sent nothing since. Others are asked first. */
+/* Returns whether the server has failed within SEARCH_AVOIDED_MS, and has sent nothing since. */
 bool remote_failed_lately(const struct remote *r);
+/* Reports that a stream to the server has ended with an error. */
 void remote_broke(struct remote *r);
 
 #endif

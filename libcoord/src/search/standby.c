@@ -1,4 +1,4 @@
-/* standby.c - keeps a crowd of clients from making their handshakes at the same time.
+/* standby.c - keeps many clients from making their handshakes at the same time.
  *
  * A handshake costs a server 2 to 7 ms, so a new leader cannot take thousands within a lease. A
  * client with a lasting session therefore keeps a connection to a follower, its standby (lookout.c
@@ -10,13 +10,14 @@ enum {
     LASTING_MS = 2000, /* a shorter session needs no standby */
     SPREAD_MS_PER_CLIENT = 10,
     SPREAD_MS_MAX = 120000,
-    MOVE_SPREADS = 3, /* one server takes these handshakes, and no lease depends on them */
+    MOVE_SPREADS =
+        3, /* moves take so many spreads, because one server makes all their handshakes */
 };
 
-/* ---- the crowd ---- */
+/* ---- the spread ---- */
 
 /* The other clients probably have as many sessions as this one. */
-void search_set_crowd(struct client_search *s, uint64_t sessions_count)
+void search_set_spread(struct client_search *s, uint64_t sessions_count)
 {
     uint64_t clients_count = sessions_count / (s->sessions_count != 0 ? s->sessions_count : 1);
     uint64_t most = SPREAD_MS_MAX / SPREAD_MS_PER_CLIENT;
@@ -35,7 +36,7 @@ int64_t standby_move_delay_ns(struct client_search *s)
     return (int64_t)prng_below(&s->prng, (uint64_t)most_ns + 1);
 }
 
-/* ---- whether one is kept ---- */
+/* ---- whether the client keeps a standby ---- */
 
 void standby_attached(struct route *w, const struct route_lease *lease)
 {
@@ -45,7 +46,7 @@ void standby_attached(struct route *w, const struct route_lease *lease)
     w->has_lease = true;
     if (lease->sessions_count != 0) {
         s->members_forward = true;
-        search_set_crowd(s, lease->sessions_count);
+        search_set_spread(s, lease->sessions_count);
     }
     if (is_first)
         s->standby_ns = s->now_ns + ms_to_ns(LASTING_MS) + standby_delay_ns(s);

@@ -71,9 +71,8 @@ enum {
         CLIENT_SESSION_BACKOFF_MAX_MS + 2 * CLIENT_SESSION_BEGIN_TIMEOUT_MS,
     CLIENT_SESSION_BEAT_RETRY_MS = 500,    /* a KeepAlive unanswered is sent again */
     CLIENT_SESSION_BEAT_TIMEOUT_MS = 1200, /* then the server counts as stopped */
-    /* Of these three a short lease allows less: the fraction of the ttl below. A KeepAlive
-     * is sent a third of the ttl after the last; with a sixth for no answer, half of the
-     * lease is left to find the leader that follows, and no jeopardy comes of it. */
+    /* A short lease cuts these times to the following parts of itself. KeepAlives are a third of
+     * the lease apart, and get a sixth for their answer. That leaves half for the search. */
     CLIENT_SESSION_BEAT_TIMEOUT_PART = 6,
     CLIENT_SESSION_BEAT_RETRY_PART = 12, /* on the other stream, so that it still has time */
     CLIENT_SESSION_BEGIN_TIMEOUT_PART = 4,
@@ -168,7 +167,7 @@ struct client_event {
     bool alone;
     /* The address may be a load balancer's: each stream to it may end at another server. */
     bool proxied;
-    bool again;   /* there is a better route to the server at .address (NULL: the same server) */
+    bool again; /* there is a better route to the server at .address (NULL: the same server) */
     /* The link is a jury's (jury/jury.h). An Attach then waits for the cell's log, but KeepAlives
      * are answered without it. So they go on between links. */
     bool of_jury;

@@ -160,16 +160,16 @@ struct client_session {
     int64_t retry_at_ns;   /* of CLIENT_LINK_NONE */
     uint32_t round_trip_ms;
 
-    int64_t beat_at_ns;       /* the next KeepAlive */
-    int64_t beat_since_ns;    /* first one that is unanswered on this link; 0: none */
-    int64_t beat_last_ns;     /* when, and with which stamp, the last one was sent */
-    int64_t heard_ns;         /* anything from the server, or the first call sent since */
-    bool beats_inside;        /* this link: they go on the session's own stream */
-    uint32_t beats_unheard;   /* sent there since the last answer that came there */
-    bool proxied;             /* this link */
+    int64_t beat_at_ns;           /* the next KeepAlive */
+    int64_t beat_since_ns;        /* first one that is unanswered on this link; 0: none */
+    int64_t beat_last_ns;         /* when, and with which stamp, the last one was sent */
+    int64_t heard_ns;             /* anything from the server, or the first call sent since */
+    bool beats_inside;            /* this link: they go on the session's own stream */
+    uint32_t beats_unheard;       /* sent there since the last answer that came there */
+    bool proxied;                 /* this link */
     uint64_t cell_sessions_count; /* at the last Attach */
-    bool expects_queue; /* the leader may have changed since the last renewal */
-    bool has_jury;            /* all its links */
+    bool expects_queue;           /* the leader may have changed since the last renewal */
+    bool has_jury;                /* all its links */
     int64_t echo_since_ns;    /* an echo was asked for, and the stream is silent since; 0: none */
     int64_t excused_until_ns; /* the client was paused: no server counts as silent before */
     uint32_t excuses_count;   /* for the answer that is awaited */
@@ -250,8 +250,8 @@ void client_link_redirect(struct client_session *s, const char *address);
 void client_link_move(struct client_session *s, const char *address);
 void client_link_tick(struct client_session *s, const struct client_event *event);
 int64_t client_link_wake(const struct client_session *s);
-/* How long a server may be silent: most_ms, or that part of a short lease. */
-uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part);
+/* Returns `most_ms` or that part of the lease, whichever is less, plus a round trip. */
+uint32_t client_link_timeout_ms(const struct client_session *s, uint32_t most_ms, uint32_t part);
 void client_link_keepalive(struct client_session *s, const struct client_event *event);
 
 /* session_leader_watch.c */

@@ -18,12 +18,12 @@ static void connect_to_current(struct client_session *s)
     e->link = s->link_number;
 }
 
-uint32_t client_link_patience_ms(const struct client_session *s, uint32_t most_ms, uint32_t part)
+uint32_t client_link_timeout_ms(const struct client_session *s, uint32_t most_ms, uint32_t part)
 {
     return (s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms) + s->round_trip_ms;
 }
 
-/* Leaves what may still come from the stream without effect. */
+/* Forgets the stream, so that whatever still comes from it has no effect. */
 static void unlink_stream(struct client_session *s)
 {
     s->expects_queue |= s->link == CLIENT_LINK_ATTACHED;
@@ -112,7 +112,7 @@ void client_link_up(struct client_session *s, const struct client_event *event)
     if (event->address != NULL)
         leader_search_forwarded(&s->search, event->address);
     s->has_jury = event->of_jury;
-    if (s->has_jury) /* it has only waited for its turn */
+    if (s->has_jury) /* the wait for its turn does not count */
         s->link_since_ns = s->now_ns;
     s->beats_inside = (event->alone || s->proxied) && s->beats_unheard < CLIENT_BEATS_UNHEARD_MAX;
     if (s->id == 0 && s->open_sent_ns == 0)
@@ -128,8 +128,8 @@ void client_link_attached(struct client_session *s)
 {
     s->link = CLIENT_LINK_ATTACHED;
     leader_search_found(&s->search, s->proxied, &s->prng);
-    s->search.timeout_ms = client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
-                                                   CLIENT_SESSION_BEGIN_TIMEOUT_PART);
+    s->search.timeout_ms = client_link_timeout_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MS,
+                                                  CLIENT_SESSION_BEGIN_TIMEOUT_PART);
     /* An Attach that is given up still takes its place in the log, and voids the next one's. */
     while (s->has_jury && s->search.timeout_ms < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS &&
            ms_to_ns(s->search.timeout_ms) < 2 * (s->now_ns - s->link_since_ns))
@@ -148,23 +148,24 @@ static int64_t queue_ns(const struct client_session *s)
     if (!s->expects_queue || s->has_jury)
         return 0;
     uint64_t most = (uint64_t)ms_to_ns(s->ttl_ms / 2) / QUEUE_NS_PER_SESSION;
-    return (int64_t)(s->cell_sessions_count < most ? s->cell_sessions_count : most) * QUEUE_NS_PER_SESSION;
+    return (int64_t)(s->cell_sessions_count < most ? s->cell_sessions_count : most) *
+           QUEUE_NS_PER_SESSION;
 }
 
 /* A jury has no other server to turn to, and its next link costs five streams and a block. */
 static int64_t beat_timeout_ns(const struct client_session *s)
 {
     if (s->has_jury)
-        return ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
-                                                CLIENT_SESSION_BEGIN_TIMEOUT_PART));
-    return queue_ns(s) + ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
-                                            CLIENT_SESSION_BEAT_TIMEOUT_PART));
+        return ms_to_ns(client_link_timeout_ms(s, CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS,
+                                               CLIENT_SESSION_BEGIN_TIMEOUT_PART));
+    return queue_ns(s) + ms_to_ns(client_link_timeout_ms(s, CLIENT_SESSION_BEAT_TIMEOUT_MS,
+                                                         CLIENT_SESSION_BEAT_TIMEOUT_PART));
 }
 
 void client_link_keepalive(struct client_session *s, const struct client_event *event)
 {
     if (event->status == ERR_NOT_LEADER) {
-        /* Unless it is of a server that was left meanwhile. */
+        /* Ignore the redirect of a server that the session has left. */
         if (s->link != CLIENT_LINK_ATTACHED || s->beat_since_ns == 0 ||
             (event->link != 0 && event->link != s->link_number))
             return;
@@ -176,7 +177,7 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         return;
     }
     if (s->id == 0 || s->beat_last_ns == 0 || event->stamp > (uint64_t)s->beat_last_ns)
-        return; /* none of ours */
+        return; /* this session has sent no such KeepAlive */
     if (event->status == ERR_EXPIRED) {
         client_gone(s);
         return;
@@ -191,10 +192,10 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
     int64_t stamp = (int64_t)event->stamp;
     if (s->beat_since_ns != 0 && stamp >= s->beat_since_ns) {
         s->beat_since_ns = 0;
-        /* What holds the lease back is a Release that is on its way. */
+        /* The leader withholds the renewal until a Release arrives, which is on its way. */
         s->beat_at_ns = s->beat_last_ns +
                         (held ? ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS) : ms_to_ns(s->ttl_ms) / 3);
-        /* The answer lay unread, and so may the next one. */
+        /* This answer was read late, and the next one may be too. */
         if (s->now_ns - s->beat_last_ns > beat_timeout_ns(s))
             s->beat_at_ns = s->now_ns;
         s->heard_ns = s->now_ns;
@@ -204,8 +205,7 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         client_believe(s, stamp);
 }
 
-/* When a KeepAlive is due although it is not time yet, since calls wait for a
- * server that says nothing. */
+/* Returns when to send an early KeepAlive, because calls wait for a silent server. */
 static int64_t probe_at(const struct client_session *s)
 {
     if (s->prompt_count == 0 || s->beat_since_ns != 0)
@@ -218,7 +218,7 @@ static int64_t begin_timeout_ns(const struct client_session *s)
     return ms_to_ns(leader_search_timeout_ms(&s->search)) + queue_ns(s);
 }
 
-/* When the link is given up for silence. */
+/* Returns when the link is given up for silence. */
 static int64_t silence_at(const struct client_session *s)
 {
     int64_t at = NEVER_NS;
@@ -230,8 +230,8 @@ static int64_t silence_at(const struct client_session *s)
         at = s->beat_since_ns + beat_timeout_ns(s);
     if (s->echo_since_ns != 0)
         at = ns_min(at,
-                    s->echo_since_ns + ms_to_ns(client_link_patience_ms(s, CLIENT_SESSION_DEAF_MS,
-                                                                        CLIENT_SESSION_DEAF_PART)));
+                    s->echo_since_ns + ms_to_ns(client_link_timeout_ms(s, CLIENT_SESSION_DEAF_MS,
+                                                                       CLIENT_SESSION_DEAF_PART)));
     return ns_max(at, s->excused_until_ns);
 }
 
@@ -253,8 +253,8 @@ static void silent(struct client_session *s)
     if (s->link != CLIENT_LINK_ATTACHED)
         leader_search_timed_out(&s->search, s->proxied);
     client_link_lost(s, s->proxied ? CLIENT_SESSION_REFUSED_MS
-                                   : client_link_patience_ms(s, CLIENT_SESSION_SUSPECT_MS,
-                                                             CLIENT_SESSION_BEGIN_TIMEOUT_PART));
+                                   : client_link_timeout_ms(s, CLIENT_SESSION_SUSPECT_MS,
+                                                            CLIENT_SESSION_BEGIN_TIMEOUT_PART));
     /* Silence shows no change of leader. The network may have lost the other connections too. */
     s->expects_queue = expected_queue;
     /* A new stream to the next server takes the place of the silent one; if there
@@ -271,8 +271,8 @@ static void ask_for_echo(struct client_session *s)
     client_wire_message(s, CLIENT_FIELD_READ, &nothing.base, s->next_read_seq++);
 }
 
-/* One that has to be sent again goes on a KeepAlive stream, and so do all later ones on this
- * link: the server does not answer them here, or much is in their way. */
+/* Sends a KeepAlive. A repeated one goes on the separate KeepAlive stream, and so do all later ones
+ * of this link. On the session's own stream, the server ignores them or they wait behind calls. */
 static void beat(struct client_session *s)
 {
     int64_t retry_ms = CLIENT_SESSION_BEAT_RETRY_MS;
@@ -281,15 +281,15 @@ static void beat(struct client_session *s)
     if (s->beat_since_ns == 0) {
         s->beat_since_ns = s->now_ns;
         s->excuses_count = 0;
-        if (s->proxied) /* the other stream is a matter of luck there */
+        if (s->proxied) /* a proxy may pass the other stream to any server */
             s->beats_inside = s->beats_unheard < CLIENT_BEATS_UNHEARD_MAX;
     } else {
         s->beats_inside = false;
     }
     if (s->beats_inside) {
         s->beats_unheard++;
-        retry_ms = client_link_patience_ms(s, CLIENT_SESSION_BEAT_RETRY_MS,
-                                           CLIENT_SESSION_BEAT_RETRY_PART);
+        retry_ms =
+            client_link_timeout_ms(s, CLIENT_SESSION_BEAT_RETRY_MS, CLIENT_SESSION_BEAT_RETRY_PART);
     }
     s->beat_last_ns = s->now_ns;
     s->beat_at_ns = s->now_ns + ms_to_ns(retry_ms) + queue_ns(s) / 2;
@@ -298,7 +298,8 @@ static void beat(struct client_session *s)
         ask_for_echo(s);
 }
 
-/* No link is given up for the lack of an answer to these. */
+/* Returns when a jury's session sends its next KeepAlive between two links. It may stay unanswered.
+ */
 static int64_t unlinked_beat_at(const struct client_session *s)
 {
     if (!s->has_jury || s->link == CLIENT_LINK_ATTACHED || s->state == CLIENT_SESSION_OPENING)
