@@ -81,7 +81,8 @@ static bool has_lookout(const struct remote *r)
     return r->search->lookouts[0].follower == r || r->search->lookouts[1].follower == r;
 }
 
-/* A server knows a local user by its UNIX socket, and a forwarded session would be anonymous. */
+/* A lookout's follower comes first, because it is already connected to the other members. A local
+ * user is not forwarded: a server knows it by its UNIX socket, and it would become anonymous. */
 struct remote *standby_choose(const struct remote *member)
 {
     const struct client_search *s = member->search;
