@@ -15,34 +15,46 @@ const FIRST_PORT = 10_000;
 const LAST_PORT = 32_000;
 const MAX_STARTS = 10; // if the ports are taken
 const READY_TIMEOUT = 60_000;
+const EXIT_PORT_TAKEN = 10; // coordd's exit status
+const EXIT_NOT_FOUND = 127; // the shell's
 
-/** One of Coord's programs. It is stopped if this process exits first. */
-class Program {
+// A shell script that runs its arguments until its input has a line or ends. The kernel ends that
+// input when this process dies in any way. After such a stop, the script removes the folder $0. It
+// exits with the command's status.
+const SUPERVISOR = `exec 3<&0
+trap '' HUP INT
+"$@" 3<&- & dev=$!
+{ read -r _ <&3; kill $dev; } >/dev/null 2>&1 & reader=$!
+exec >/dev/null 2>&1
+wait $dev; status=$?
+kill $reader; wait
+[ $status != 0 ] || command -p rm -rf -- "$0"
+exit $status`;
+const INSTALL = "install Coord, or set COORD_BIN";
+
+/** @param {string} name */
+function program(name) {
+  return process.env.COORD_BIN ? `${process.env.COORD_BIN}/${name}` : name;
+}
+
+/** A child process, with what it has printed. */
+class Child {
   said = "";
+  hasOutput = false;
   isReady = false;
-  #child;
-  #stop = () => void this.#child.kill();
+  #input;
 
   /**
-   * @param {string} name
+   * @param {string} file
    * @param {string[]} words
    */
-  constructor(name, words) {
-    const folder = process.env.COORD_BIN;
-    const child = spawn(folder ? `${folder}/${name}` : name, words, {
-      env: { ...process.env, COORD_TLS: "", COORD_CELL: "" },
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    this.#child = child;
-    process.on("exit", this.#stop);
-    child.on(
-      "error",
-      (error) => (this.said += `${error.message}; install Coord, or set COORD_BIN`),
-    );
+  constructor(file, words) {
+    const child = spawn(file, words, { env: { ...process.env, COORD_TLS: "", COORD_CELL: "" } });
+    this.#input = child.stdin;
+    child.on("error", (error) => (this.said += `${error.message}; ${INSTALL}`));
+    child.stdout.on("data", () => (this.hasOutput = true));
     /** @type {Promise<number | null>} the exit code */
-    this.ended = new Promise((resolve) => child.on("close", resolve)).finally(() =>
-      process.off("exit", this.#stop),
-    );
+    this.ended = new Promise((resolve) => child.on("close", resolve));
     /** Resolves when it has printed "ready", or has ended. */
     this.settled = new Promise((resolve) => {
       void this.ended.then(resolve);
@@ -55,8 +67,9 @@ class Program {
     });
   }
 
+  /** Ends its input, and waits for its end. */
   async stop() {
-    this.#stop();
+    this.#input.destroy();
     await this.ended;
   }
 }
@@ -64,7 +77,11 @@ class Program {
 class TestCell {
   #folder = mkdtempSync(join(tmpdir(), "coord-"));
   #port = randomInt(FIRST_PORT, LAST_PORT);
-  #dev = new Program("coordd", [
+  #dev = new Child("/bin/sh", [
+    "-c",
+    SUPERVISOR,
+    this.#folder,
+    program("coordd"),
     "dev",
     "--dir",
     join(this.#folder, "cell"),
@@ -84,16 +101,20 @@ class TestCell {
       await wait({ promise: server.#dev.settled, timeout: READY_TIMEOUT });
       if (server.#dev.isReady) return server;
       await server.close();
-      if (attempt === MAX_STARTS || !server.#dev.said.includes("is taken"))
-        throw new Error(`coordd dev did not start: ${server.#dev.said}`);
+      const code = await server.#dev.ended;
+      const said = server.#dev.said.trim() + (code === EXIT_NOT_FOUND ? `; ${INSTALL}` : "");
+      if (attempt === MAX_STARTS || code !== EXIT_PORT_TAKEN)
+        throw new Error(`coordd dev did not start: ${said}`);
     }
   }
 
   /** @param {string} path */
   async revoke(path) {
-    const force = new Program("coordctl", [
+    const force = new Child(program("coordctl"), [
       "--endpoints",
       `127.0.0.1:${this.#port}`,
+      "-o",
+      "json",
       "unlock",
       "--force",
       "--wait",
@@ -101,8 +122,10 @@ class TestCell {
       "--",
       path,
     ]);
-    if ((await force.ended) !== 0 && !force.said.includes(": revoked, but session"))
-      throw new Error(`cannot revoke "${path}": ${force.said}`);
+    await force.ended;
+    // coordctl prints a result only if it has revoked the lock. Its exit status does not tell,
+    // because that is also 1 while the revoked holder remains.
+    if (!force.hasOutput) throw new Error(`cannot revoke "${path}": ${force.said}`);
   }
 
   async close() {

@@ -2,7 +2,8 @@ import { Cell } from "./index.cjs";
 
 /**
  * An empty cell with a gateway, on free loopback ports. It runs `coordd` and `coordctl` from the
- * folder `COORD_BIN`, or else from `PATH`.
+ * folder `COORD_BIN`, or else from `PATH`. The cell stops when this process ends, even if that is
+ * killed.
  */
 export class TestCell {
   private constructor();

@@ -13,13 +13,14 @@ package coordtest
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -33,7 +34,30 @@ const (
 	maxStarts    = 10 // if the ports are taken
 	readyTimeout = time.Minute
 	readyPause   = 10 * time.Millisecond
+
+	exitPortTaken = 10 // coordd's exit status
+
+	// At the end of a test, work under a lock gets workTimeout to return unless
+	// the test has failed, and as long again while its lock is revoked.
+	workTimeout = 5 * time.Second
+	revokePause = 200 * time.Millisecond
 )
+
+var errPortTaken = errors.New("the ports are taken")
+
+// supervisor is a shell script that runs its arguments until its input has a
+// line or ends. The kernel ends that input when this process dies in any way.
+// After such a stop, the script removes the folder $0. It exits with the
+// command's status.
+const supervisor = `exec 3<&0
+trap '' HUP INT
+"$@" 3<&- & dev=$!
+{ read -r _ <&3; kill $dev; } >/dev/null 2>&1 & reader=$!
+exec >/dev/null 2>&1
+wait $dev; status=$?
+kill $reader; wait
+[ $status != 0 ] || command -p rm -rf -- "$0"
+exit $status`
 
 // A Server is an empty cell with a gateway, on free loopback ports.
 type Server struct {
@@ -47,7 +71,12 @@ type Server struct {
 }
 
 // Start starts "coordd dev", and fails the test if it cannot. The end of the
-// test closes the client, stops the server, and removes its data.
+// test closes the client, stops the server, and removes its data. The server
+// also stops if the process panics, times out or is killed.
+//
+// If work under a lock of [Server.Cell] outlasts the test, its lock is revoked:
+// at once if the test has failed, and otherwise after 5 s. The test then waits
+// at most 5 s for that work.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	for attempt := 1; ; attempt++ {
@@ -55,10 +84,10 @@ func Start(t testing.TB) *Server {
 		err := s.start()
 		if err == nil {
 			s.Cell = coord.New(s.Address, coord.TokenFile(""))
-			t.Cleanup(s.Cell.Close)
+			t.Cleanup(s.closeClient)
 			return s
 		}
-		if attempt == maxStarts || !strings.Contains(err.Error(), "is taken") {
+		if attempt == maxStarts || !errors.Is(err, errPortTaken) {
 			t.Fatalf("coordtest: coordd dev did not start: %v", err)
 		}
 	}
@@ -69,9 +98,64 @@ func Start(t testing.TB) *Server {
 // lock may call it. If nobody holds the lock, it marks the test as failed.
 func (s *Server) Revoke(path string) {
 	s.t.Helper()
-	said, err := command("coordctl", "--endpoints", s.endpoint, "unlock", "--force", "--wait", "0s", "--", path).CombinedOutput()
-	if err != nil && !strings.Contains(string(said), ": revoked, but session") {
-		s.t.Errorf("coordtest: cannot revoke %q: %v: %s", path, err, said)
+	if err := s.revoke(path); err != nil {
+		s.t.Errorf("coordtest: cannot revoke %q: %v", path, err)
+	}
+}
+
+func (s *Server) revoke(path string) error {
+	return s.ctl(&struct{}{}, "unlock", "--force", "--wait", "0s", "--", path)
+}
+
+// ctl runs coordctl, and decodes its JSON into result. It fails only if there
+// is none, because "unlock" also exits with 1 while a revoked holder remains.
+func (s *Server) ctl(result any, arguments ...string) error {
+	var complaint strings.Builder
+	c := command(program("coordctl"), append([]string{"--endpoints", s.endpoint, "-o", "json"}, arguments...)...)
+	c.Stderr = &complaint
+	output, err := c.Output()
+	if json.Unmarshal(output, result) != nil {
+		return fmt.Errorf("%v: %s", err, complaint.String())
+	}
+	return nil
+}
+
+// closeClient calls Close, which waits for the work under each lock. Work that
+// a failed test has left behind may end only when it loses its lock.
+func (s *Server) closeClient() {
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		s.Cell.Close()
+	}()
+	grace := workTimeout
+	if s.t.Failed() {
+		grace = revokePause
+	}
+	for end := time.Now().Add(grace + workTimeout); !endsWithin(closed, grace); grace = revokePause {
+		if time.Now().After(end) {
+			s.t.Log("coordtest: work under a lock still runs, although the lock was revoked")
+			return
+		}
+		s.revokeAll()
+	}
+}
+
+// revokeAll ignores errors, because a holder may release its lock meanwhile.
+func (s *Server) revokeAll() {
+	var listing struct{ Locks []struct{ Path string } }
+	_ = s.ctl(&listing, "locks")
+	for _, lock := range listing.Locks {
+		_ = s.revoke(lock.Path)
+	}
+}
+
+func endsWithin(ended <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-ended:
+		return true
+	case <-time.After(limit):
+		return false
 	}
 }
 
@@ -87,11 +171,20 @@ func (s *Server) start() error {
 		return err
 	}
 	defer log.Close()
-	dev := command("coordd", "dev", "--dir", filepath.Join(folder, "cell"), "--members", "1",
+	coordd, err := exec.LookPath(program("coordd"))
+	if err != nil {
+		return fmt.Errorf("%w; install Coord, or set COORD_BIN", err)
+	}
+	data := filepath.Join(folder, "cell")
+	dev := command("/bin/sh", "-c", supervisor, data, coordd, "dev", "--dir", data, "--members", "1",
 		"--port", strconv.Itoa(port), "--http", strconv.Itoa(port+1))
 	dev.Stdout, dev.Stderr = log, log
+	input, err := dev.StdinPipe()
+	if err != nil {
+		return err
+	}
 	if err := dev.Start(); err != nil {
-		return fmt.Errorf("%w; install Coord, or set COORD_BIN", err)
+		return err
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -99,20 +192,19 @@ func (s *Server) start() error {
 		_ = dev.Wait() // its log has the cause
 	}()
 	s.t.Cleanup(func() {
-		_ = dev.Process.Signal(syscall.SIGTERM) // it may have ended
+		_ = input.Close() // Wait may have closed it
 		<-ended
 	})
-	return awaitReady(log.Name(), ended)
+	err = awaitReady(log.Name(), ended)
+	if err != nil && endsWithin(ended, readyPause) && dev.ProcessState.ExitCode() == exitPortTaken {
+		return fmt.Errorf("%w: %v", errPortTaken, err)
+	}
+	return err
 }
 
 func awaitReady(log string, ended <-chan struct{}) error {
 	for end := time.Now().Add(readyTimeout); ; {
-		hasEnded := false
-		select {
-		case <-ended:
-			hasEnded = true
-		case <-time.After(readyPause):
-		}
+		hasEnded := endsWithin(ended, readyPause)
 		said, err := os.ReadFile(log)
 		if err != nil || strings.Contains("\n"+string(said), "\nready\n") {
 			return err
@@ -123,10 +215,14 @@ func awaitReady(log string, ended <-chan struct{}) error {
 	}
 }
 
-func command(name string, arguments ...string) *exec.Cmd {
+func program(name string) string {
 	if folder := os.Getenv("COORD_BIN"); folder != "" {
-		name = folder + "/" + name
+		return folder + "/" + name
 	}
+	return name
+}
+
+func command(name string, arguments ...string) *exec.Cmd {
 	c := exec.Command(name, arguments...)
 	c.Env = append(os.Environ(), "COORD_TLS=", "COORD_CELL=")
 	return c

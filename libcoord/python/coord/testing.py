@@ -26,6 +26,18 @@ from ._waiting import run, wait_in_thread
 PORTS = range(10000, 32000)  # below those that the kernel gives to outgoing connections
 STARTS_MAX = 10  # if the ports are taken
 READY_S = 60.0
+_EXIT_PORT_TAKEN = 10  # coordd's exit status
+
+# A shell script that runs its arguments until its input has a line or ends. The kernel ends that
+# input when this process dies in any way. The script exits with the command's status.
+_SUPERVISOR = """exec 3<&0
+trap '' HUP INT
+"$@" 3<&- & dev=$!
+{ read -r _ <&3; kill $dev; } >/dev/null 2>&1 & reader=$!
+exec >/dev/null 2>&1
+wait $dev; status=$?
+kill $reader; wait
+exit $status"""
 
 
 def _program(name: str) -> str:
@@ -45,8 +57,15 @@ def _state_and_parent(folder: str) -> tuple[str, int]:
     return state.decode(), int(parent)
 
 
+def _children(parents: list[int]) -> list[int]:
+    return [int(name) for name in os.listdir("/proc")
+            if name.isdigit() and _state_and_parent(f"/proc/{name}")[1] in parents]
+
+
 class Server:
-    """A cell of `coordd dev` on free loopback ports, with its data in `directory`."""
+    """A cell of `coordd dev` on free loopback ports, with its data in `directory`.
+
+    The cell stops when this process ends, even if that is killed."""
 
     def __init__(self, directory: str | os.PathLike[str], members: int = 1) -> None:
         for attempt in range(STARTS_MAX):
@@ -55,9 +74,9 @@ class Server:
             log = pathlib.Path(directory, f"dev-{attempt}.log")
             with log.open("w") as output:
                 self._process = subprocess.Popen(
-                    [_program("coordd"), "dev", "--dir", str(log.with_suffix("")), "--port",
-                     str(port), "--members", str(members)],
-                    stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                    ["/bin/sh", "-c", _SUPERVISOR, "sh", _program("coordd"), "dev", "--dir",
+                     str(log.with_suffix("")), "--port", str(port), "--members", str(members)],
+                    stdin=subprocess.PIPE, stdout=output, stderr=output)
             try:
                 if self._becomes_ready(log):
                     return
@@ -65,7 +84,7 @@ class Server:
                 self.close()
                 raise
             self.close()
-            if "is taken" not in log.read_text():
+            if self._process.returncode != _EXIT_PORT_TAKEN:
                 break
         raise RuntimeError(f"coordd dev did not start: {log.read_text()}")
 
@@ -90,8 +109,7 @@ class Server:
     @contextlib.contextmanager
     def outage(self) -> Iterator[None]:
         """The servers are stopped during the block: connections stay open, and get no answer."""
-        servers = [int(name) for name in os.listdir("/proc") if name.isdigit()
-                   and _state_and_parent(f"/proc/{name}")[1] == self._process.pid]
+        servers = _children(_children([self._process.pid]))  # below the shell and `coordd dev`
         try:
             for pid in servers:
                 os.kill(pid, signal.SIGSTOP)
@@ -105,7 +123,8 @@ class Server:
                     os.kill(pid, signal.SIGCONT)
 
     def close(self) -> None:
-        self._process.terminate()
+        if self._process.stdin is not None and not self._process.stdin.closed:
+            self._process.communicate(b"\n")  # a forked child may keep the pipe open
         self._process.wait()
 
     def __enter__(self) -> "Server":

@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import coord.Cell;
 import java.io.File;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
@@ -17,7 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * An empty cell with a gateway, on free loopback ports, for a test in any framework. It runs {@code
- * coordd} and {@code coordctl} from the folder {@code COORD_BIN}, or else from {@code PATH}.
+ * coordd} and {@code coordctl} from the folder {@code COORD_BIN}, or else from {@code PATH}. The cell
+ * stops when the JVM ends, even if that is killed.
  */
 public final class TestCell implements AutoCloseable {
 
@@ -27,6 +28,23 @@ public final class TestCell implements AutoCloseable {
   private static final int MAX_STARTS = 10; // if the ports are taken
   private static final Duration READY_TIMEOUT = Duration.ofMinutes(1);
   private static final long READY_PAUSE_MILLIS = 10;
+  private static final int EXIT_PORT_TAKEN = 10; // coordd's exit status
+
+  // A shell script that runs its arguments until its input has a line or ends. The kernel ends that
+  // input when this process dies in any way. After such a stop, the script removes the folder $0.
+  // It exits with the command's status.
+  private static final String SUPERVISOR =
+    """
+    exec 3<&0
+    trap '' HUP INT
+    "$@" 3<&- & dev=$!
+    { read -r _ <&3; kill $dev; } >/dev/null 2>&1 & reader=$!
+    exec >/dev/null 2>&1
+    wait $dev; status=$?
+    kill $reader; wait
+    [ $status != 0 ] || command -p rm -rf -- "$0"
+    exit $status
+    """;
 
   private final int port = ThreadLocalRandom.current().nextInt(FIRST_PORT, LAST_PORT);
   private final Cell cell = Cell.builder().address(address()).build();
@@ -47,9 +65,10 @@ public final class TestCell implements AutoCloseable {
         if (isReady) {
           return server;
         }
-        String said = server.said();
-        if (attempt == MAX_STARTS || !said.contains("is taken")) {
-          throw new IOException("coordd dev did not start: " + said);
+        if (
+          attempt == MAX_STARTS || server.dev.isAlive() || server.dev.exitValue() != EXIT_PORT_TAKEN
+        ) {
+          throw new IOException("coordd dev did not start: " + server.said());
         }
       } finally {
         if (!isReady) {
@@ -77,9 +96,11 @@ public final class TestCell implements AutoCloseable {
    */
   public void revoke(String path) throws IOException {
     Process force = command(
-      "coordctl",
+      program("coordctl"),
       "--endpoints",
       "127.0.0.1:" + port,
+      "-o",
+      "json",
       "unlock",
       "--force",
       "--wait",
@@ -87,10 +108,14 @@ public final class TestCell implements AutoCloseable {
       "--",
       path
     ).start();
-    String said = new String(force.getInputStream().readAllBytes(), UTF_8);
+    // coordctl prints a result only if it has revoked the lock. Its exit status does not tell,
+    // because that is also 1 while the revoked holder remains.
+    boolean isRevoked = force.getInputStream().readAllBytes().length > 0;
+    String complaint = new String(force.getErrorStream().readAllBytes(), UTF_8);
     // A callback of the loss may interrupt this thread, and that interrupt is the work's.
-    if (force.onExit().join().exitValue() != 0 && !said.contains(": revoked, but session")) {
-      throw new IOException("cannot revoke \"" + path + "\": " + said);
+    force.onExit().join();
+    if (!isRevoked) {
+      throw new IOException("cannot revoke \"" + path + "\": " + complaint);
     }
   }
 
@@ -105,7 +130,11 @@ public final class TestCell implements AutoCloseable {
   private boolean launch() throws IOException, InterruptedException {
     Runtime.getRuntime().addShutdownHook(stopAtExit);
     dev = command(
-      "coordd",
+      "/bin/sh",
+      "-c",
+      SUPERVISOR,
+      folder.toString(),
+      program("coordd"),
       "dev",
       "--dir",
       folder.resolve("cell").toString(),
@@ -116,6 +145,7 @@ public final class TestCell implements AutoCloseable {
       "--http",
       "" + (port + 1)
     )
+      .redirectErrorStream(true)
       .redirectOutput(log.toFile())
       .start();
     long end = System.nanoTime() + READY_TIMEOUT.toNanos();
@@ -133,7 +163,11 @@ public final class TestCell implements AutoCloseable {
 
   private void stop() {
     if (dev != null) {
-      dev.destroy();
+      try {
+        dev.getOutputStream().close();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
       dev.onExit().join();
     }
     try (Stream<Path> files = Files.walk(folder)) {
@@ -143,11 +177,13 @@ public final class TestCell implements AutoCloseable {
     }
   }
 
-  private static ProcessBuilder command(String name, String... arguments) {
+  private static String program(String name) {
     String bin = System.getenv().getOrDefault("COORD_BIN", "");
-    List<String> words = new ArrayList<>(List.of(bin.isEmpty() ? name : bin + "/" + name));
-    words.addAll(List.of(arguments));
-    ProcessBuilder command = new ProcessBuilder(words).redirectErrorStream(true);
+    return bin.isEmpty() ? name : bin + "/" + name;
+  }
+
+  private static ProcessBuilder command(String... words) {
+    ProcessBuilder command = new ProcessBuilder(words);
     command.environment().keySet().removeAll(List.of("COORD_TLS", "COORD_CELL"));
     return command;
   }
