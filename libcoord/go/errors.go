@@ -24,6 +24,7 @@ const (
 	ErrStale         Code = "STALE_SEQUENCER" // the condition IfHeld does not hold
 	ErrNotEmpty      Code = "NOT_EMPTY"       // the node has children
 	ErrInvalid       Code = "INVALID"         // a path, an option or the address is invalid
+	ErrUnsupported   Code = "UNSUPPORTED"     // the gateway or the cell is too old for the call
 	ErrPermission    Code = "PERMISSION"      // the token or an access list refuses it
 	ErrUnreachable   Code = "UNREACHABLE"     // no gateway answers at the address
 	ErrUnavailable   Code = "UNAVAILABLE"     // the gateway answers, but the cell does not serve

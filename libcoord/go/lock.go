@@ -13,6 +13,9 @@ type Grant struct {
 	Token uint64
 	// Sequencer names this grant to the cell; see [IfHeld].
 	Sequencer string
+	// Tick is the scheduled time that the work of [Cell.Once] or [Cell.OnceFor]
+	// runs for. Other grants have the zero time.
+	Tick time.Time
 
 	lease *lease
 }

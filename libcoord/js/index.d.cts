@@ -64,6 +64,14 @@ export interface Grant {
 
 export type Work<T> = (grant: Grant) => T | PromiseLike<T>;
 
+/** The grant of a scheduled job. */
+export interface TickGrant extends Grant {
+  /** The scheduled time that the work runs for. */
+  readonly tick: Date;
+}
+
+export type OnceWork = (grant: TickGrant) => unknown;
+
 export interface Node {
   readonly content: Uint8Array;
   /** The content as UTF-8. */
@@ -118,6 +126,18 @@ export class Cell {
   withLock<T>(path: string, options: LockOptions, work: Work<T>): Promise<T>;
 
   /**
+   * Runs a scheduled job. It calls `work` under the lock, unless a replica has finished this tick or
+   * a later one, and resolves with whether it did. `when` is the period, whose multiples in Unix time
+   * are the ticks, or the tick itself. With `try`, the tick is skipped if the lock is held.
+   *
+   * The node records the tick if `work` succeeds before its signal aborts. Otherwise the call rejects,
+   * and a replica that waits, or calls later, runs the work again. That also happens if this process
+   * dies between the end of the work and the record.
+   */
+  once(path: string, when: number | Date, work: OnceWork): Promise<boolean>;
+  once(path: string, when: number | Date, options: LeadOptions, work: OnceWork): Promise<boolean>;
+
+  /**
    * Campaigns in an election, and calls `work` whenever it has won. Others can read `value` with
    * {@link Cell.leader}. After a loss it waits for the work to end, and campaigns again. If the
    * work ends without a loss, it resigns and has the same result.
@@ -170,6 +190,7 @@ export type ErrorCode =
   | "STALE_SEQUENCER"
   | "NOT_EMPTY"
   | "INVALID"
+  | "UNSUPPORTED"
   | "PERMISSION"
   | "UNREACHABLE"
   | "UNAVAILABLE"

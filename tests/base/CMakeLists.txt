@@ -1,3 +1,3 @@
-foreach(module arena avl bytes check err hash join_token list prng unpack utf8)
+foreach(module arena avl bytes check err hash join_token list prng timestamp unpack utf8)
     coord_test(test_${module} LIBS coord_base coord_proto)
 endforeach()

@@ -62,6 +62,7 @@ target_link_libraries(fuzz-records-of PRIVATE coord_fuzz_records coord_flags)
 coord_fuzz(session PARTS LIBS coord_session)
 coord_fuzz(jury PARTS LIBS coord_session)
 coord_fuzz(sequencer LIBS coord coord_state)
+coord_fuzz(once_record LIBS coord_session)
 coord_fuzz(endpoints LIBS coord)
 coord_fuzz(http2 PARTS LIBS coord)
 

@@ -23,7 +23,8 @@ static void check_request(const struct request_text *text, const struct request 
     enum operation o = q->operation;
     if (o == OP_RENEW || o == OP_RELEASE)
         DEMAND(q->id != NULL);
-    else if (o == OP_KEPT_RENEW || o == OP_KEPT_RELEASE || o == OP_CHECK)
+    else if (o == OP_KEPT_RENEW || o == OP_KEPT_RELEASE || o == OP_CHECK || o == OP_ONCE_CHECK ||
+             o == OP_ONCE_RECORD)
         DEMAND(q->sequencer != NULL);
     else if (o != OP_READY && o != OP_OPENAPI)
         DEMAND(q->path[0] == '/' && utf8_is_text(q->path, strlen(q->path)) &&

@@ -411,6 +411,8 @@ def texts():
     for i, text in enumerate(["x:4:/a", "s:18446744073709551615:/a/b", "x:0:/", "x:1:/a:b", "x:01:/a",
                               "y:1:/a", "x:1:"]):
         save("sequencer", f"text{i}", f"{'0123456789abcdef' * 2}:{i}:{text}".encode())
+    save("once_record", "record",
+         b'{"tick":"2024-10-03","called":"2024-10-03T02:00+02:00","finished":"2024-10-03T00:00:01.500Z","host":"a"}')
     for i, text in enumerate(["a:1", "a:1,b:2,[::1]:7400", "127.0.0.1:65535", "unix:/tmp/s",
                               "localhost:07400", "[fe80::1%lo]:1", "a:1,,b:2", "a", ":1", "a:99999",
                               "[::ffff:127.0.0.1]:1", "0.0.0.0:1"]):

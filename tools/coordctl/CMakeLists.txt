@@ -55,6 +55,7 @@ add_library(coordctl_parts STATIC
     commands/lock/lock.c
     commands/lock/locks.c
     commands/lock/locks_tree.c
+    commands/lock/once.c
     commands/lock/options.c
     commands/member/member.c
     commands/member/member_show.c

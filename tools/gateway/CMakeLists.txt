@@ -7,7 +7,7 @@ file(CONFIGURE OUTPUT openapi.c @ONLY CONTENT "const char openapi_text[] = {@byt
 
 add_executable(coord-gateway
     access.c calls.c claim.c connections.c exchange.c holders.c kept.c leftovers.c listener.c loop.c
-    losses.c main.c reads.c resume.c server.c state_file.c writes.c
+    losses.c main.c once.c reads.c resume.c server.c state_file.c writes.c
     ${CMAKE_CURRENT_BINARY_DIR}/openapi.c)
 target_link_libraries(coord-gateway PRIVATE coord_gateway_request coord_os coord_web coord_flags)
 target_link_options(coord-gateway PRIVATE ${COORD_PLAIN_LINK})

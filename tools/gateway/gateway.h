@@ -141,7 +141,7 @@ void leftovers_add(const struct saved_claim *saved, uint32_t slot);
 /* Whether one of them may still wait in a queue. */
 bool leftovers_are_pending(void);
 
-/* ---- the handlers: claim.c, resume.c, holders.c, kept.c, reads.c, writes.c ---- */
+/* ---- the handlers: claim.c, resume.c, holders.c, kept.c, once.c, reads.c, writes.c ---- */
 
 void claim_create(struct exchange *x);
 void claim_renew(struct exchange *x);
@@ -162,6 +162,8 @@ void holders_refuse(struct exchange *x, coord_error error, const char *text);
 void kept_take(struct exchange *x);
 /* Ends the waits for kept locks. */
 void kept_stop(void);
+
+void once_serve(struct exchange *x);
 
 void reads_serve(struct exchange *x);
 /* Closes all watches, and lets their requests start over. */

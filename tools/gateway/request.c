@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "libcoord/base/timestamp.h"
 #include "libcoord/base/units_parse.h"
 #include "libcoord/base/utf8.h"
 #include "tools/common/json.h"
@@ -21,7 +22,8 @@ enum {
     BY_PATH = READS | WRITES | IN(OP_HOLDERS),
     KEEPS = IN(OP_KEEP) | IN(OP_KEPT_RENEW),
     BY_ID = IN(OP_RENEW) | IN(OP_RELEASE),
-    BY_SEQUENCER = IN(OP_KEPT_RENEW) | IN(OP_KEPT_RELEASE) | IN(OP_CHECK),
+    ONCE = IN(OP_ONCE_CHECK) | IN(OP_ONCE_RECORD),
+    BY_SEQUENCER = IN(OP_KEPT_RENEW) | IN(OP_KEPT_RELEASE) | IN(OP_CHECK) | ONCE,
 };
 
 const char *const claim_state_words[CLAIM_STATES_COUNT] = {"waiting", "held", "jeopardy", "lost"};
@@ -43,6 +45,8 @@ static const struct route {
     {"PUT", "/v1/nodes", OP_PUT},
     {"DELETE", "/v1/nodes", OP_DELETE},
     {"GET", "/v1/check", OP_CHECK},
+    {"POST", "/v1/once/check", OP_ONCE_CHECK},
+    {"POST", "/v1/once/record", OP_ONCE_RECORD},
     {"GET", "/readyz", OP_READY},
     {"GET", "/openapi.json", OP_OPENAPI},
 };
@@ -68,6 +72,12 @@ static const struct field {
     {"keep_ms", AT(keep_ms), NUMBER, KEEPS, KEEPS, IN(OP_KEEP), .min = 1, .max = COORD_KEEP_MS_MAX},
     {"note", AT(note), TEXT, KEEPS, .max = COORD_NOTE_BYTES_MAX},
     {"wait_ms", AT(wait_ms), NUMBER, IN(OP_KEEP), READS, .max = REQUEST_WAIT_MS_MAX},
+    {"period_ms", AT(period_ms), NUMBER, .in_query = IN(OP_ONCE_CHECK), .min = 1,
+     .max = TIMESTAMP_MS_MAX},
+    {"tick_ms", AT(tick_ms), NUMBER, .in_query = ONCE, .needed = IN(OP_ONCE_RECORD), .min = 1,
+     .max = TIMESTAMP_MS_MAX},
+    {"called_ms", AT(called_ms), NUMBER, .in_query = ONCE, .needed = ONCE, .min = 1,
+     .max = TIMESTAMP_MS_MAX},
     {"seen", AT(seen), STATE, .in_query = IN(OP_RENEW)},
     {"sequencer", AT(sequencer), SEQUENCER, .in_query = BY_SEQUENCER | IN(OP_KEEP),
      .needed = BY_SEQUENCER},

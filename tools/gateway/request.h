@@ -29,6 +29,8 @@ enum operation {
     OP_PUT,
     OP_DELETE,
     OP_CHECK,
+    OP_ONCE_CHECK,
+    OP_ONCE_RECORD,
     OP_READY,
     OP_OPENAPI,
 };
@@ -55,7 +57,7 @@ struct request {
     enum operation operation;
     char *path, *id, *value, *note, *sequencer, *seen;
     bool shared, transient, try_once;
-    int64_t limit, ttl_ms, delay_ms, keep_ms, wait_ms;
+    int64_t limit, ttl_ms, delay_ms, keep_ms, wait_ms, period_ms, tick_ms, called_ms;
     struct tags if_match, if_none_match;
     char allow[sizeof("GET, PUT, DELETE")]; /* the methods of the route */
 };

@@ -77,7 +77,8 @@ static const struct handler {
     [OP_CHILDREN] = {reads_serve, true},     [OP_PUT] = {writes_serve, true},
     [OP_DELETE] = {writes_serve, true},      [OP_CHECK] = {writes_serve, true},
     [OP_HOLDERS] = {holders_serve, true},    [OP_READY] = {serve_readiness, false},
-    [OP_OPENAPI] = {serve_openapi, false},
+    [OP_OPENAPI] = {serve_openapi, false},   [OP_ONCE_CHECK] = {once_serve, true},
+    [OP_ONCE_RECORD] = {once_serve, true},
 };
 
 static void dispatch(struct exchange *x, const char *method)

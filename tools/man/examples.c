@@ -2,6 +2,7 @@
  * tests/e2e/docs/test_reference.py compiles and runs this file. */
 #include <coord/coord.h>
 #include <stdio.h>
+#include <time.h>
 
 static coord_error work_alone(coord_session *session)
 {
@@ -41,6 +42,35 @@ static coord_error work_as_one_of_three(coord_session *session)
     if (coord_check_sequencer(session, coord_lock_sequencer(permit), 5000) == COORD_OK)
         puts("the permit is held");
     return coord_unlock(permit, 5000);
+}
+
+static bool send_report(void *context, coord_lock *lock, int64_t tick_ms)
+{
+    (void)context;
+    if (coord_lock_safe_ms(lock) < 1000) /* less than the work takes */
+        return false;
+    return fprintf(stderr, "the report of %lld\n", (long long)tick_ms) > 0;
+}
+static coord_error report_once_a_day(coord_session *session)
+{
+    coord_once_options daily = COORD_ONCE_OPTIONS_INIT;
+    daily.period_ms = INT64_C(24) * 60 * 60 * 1000;
+    return coord_once(session, "/report", &daily, COORD_FOREVER, send_report, NULL, NULL);
+}
+
+static coord_error report_in_steps(coord_session *session)
+{
+    coord_lock *lock;
+    int64_t tick_ms, hour_ms = 3600000, called_ms = (int64_t)time(NULL) * 1000;
+    coord_error e = coord_lock_path(session, "/sums", NULL, COORD_FOREVER, &lock);
+    if (e != COORD_OK)
+        return e;
+    const char *sequencer = coord_lock_sequencer(lock);
+    e = coord_once_check(session, sequencer, hour_ms, 0, called_ms, 5000, &tick_ms);
+    if (e == COORD_OK && tick_ms != 0 && send_report(NULL, lock, tick_ms))
+        e = coord_once_record(session, sequencer, tick_ms, called_ms, 5000);
+    coord_unlock(lock, 5000);
+    return e;
 }
 
 static coord_error print_leader(coord_session *session)
@@ -125,5 +155,7 @@ int main(void)
 {
     return in_session(work_alone) || in_session(try_then_wait) ||
            in_session(work_as_one_of_three) || in_session(lead_once) || in_session(store_colour) ||
-           in_session(print_colour) || in_session(print_first_ten) || in_session(delete_if_present);
+           in_session(print_colour) || in_session(print_first_ten) ||
+           in_session(delete_if_present) || in_session(report_once_a_day) ||
+           in_session(report_in_steps);
 }

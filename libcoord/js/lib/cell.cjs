@@ -5,6 +5,7 @@ const { CoordError, isUnsent } = require("./errors.cjs");
 const { Gateway, checkText, findEndpoint } = require("./gateway.cjs");
 const { Line } = require("./line.cjs");
 const { CHILDREN, LEADER, NODE, read, watch, write } = require("./nodes.cjs");
+const { Job } = require("./once.cjs");
 const renewer = require("./renewer.cjs");
 const { Retrier, wait } = require("./retry.cjs");
 const { Standing } = require("./standing.cjs");
@@ -20,10 +21,10 @@ const RELEASE_WAIT = 3000;
 const GIVE_UP_WAIT = 500;
 
 /**
- * @template T
- * @param {api.LockOptions | api.Work<T>} options
- * @param {api.Work<T>} [work]
- * @returns {[api.LockOptions, api.Work<T>]}
+ * @template {(grant: any) => unknown} W
+ * @param {api.LockOptions | W} options
+ * @param {W} [work]
+ * @returns {[api.LockOptions, W]}
  */
 function splitArguments(options, work) {
   if (typeof options === "function" && work === undefined) return [{}, options];
@@ -69,6 +70,23 @@ class Cell {
     const outcome = await this.#hold(terms, this.#retrier(terms), work);
     if ("lost" in outcome) throw outcome.lost;
     return outcome.value;
+  }
+
+  /**
+   * @param {string} path
+   * @param {number | Date} when
+   * @param {api.LeadOptions | api.OnceWork} optionsOrWork
+   * @param {api.OnceWork} [lastArgument]
+   */
+  async once(path, when, optionsOrWork, lastArgument) {
+    const [options, work] = splitArguments(optionsOrWork, lastArgument);
+    const job = new Job(this.#gateway, termsOf(path, options), this.#report, when, options);
+    try {
+      await this.withLock(path, options, (grant) => job.run(grant, work));
+    } catch (error) {
+      if (!job.excuses(error)) throw error;
+    }
+    return job.hasWorked;
   }
 
   /**

@@ -1,5 +1,6 @@
 """What the Lock of coord and that of coord.aio have in common."""
 
+import datetime
 import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -61,6 +62,7 @@ class BaseLock:
     A Grant is a lock that is pinned to one entry of the ledger."""
 
     _caller: Callable[[], Caller]
+    tick: datetime.datetime | None = None  # of the grant that Cell.once passes to its work
 
     def __init__(self, cell: "BaseCell", wish: Wish, ledger: Ledger | None = None,
                  pinned: Entry | None = None) -> None:

@@ -12,6 +12,7 @@ from ._feeds import BaseFeed, Ended
 from ._introspection import calling_frame
 from ._ledger import Entry, Ledger
 from ._locks import BaseEnded, BaseLock, BaseLost
+from ._once import Run, When, refuse_unfinished
 from ._registration import BaseRegistration
 from ._statements import exit_method
 from ._transaction import BaseTransaction
@@ -211,6 +212,21 @@ class Cell(Factories[Lock]):
     renew = blocking(BaseCell._renew)
     unlock = blocking(BaseCell._unlock)
     leader = blocking(BaseCell._leader)
+
+    def once(self, path: str, when: When, work: Callable[[Grant], object], *,
+             timeout: float | None = None, delay: float = 0) -> bool:
+        """Calls `work` under the lock of `path`, unless a replica has finished this tick or a later
+        one. Returns whether it did. If `work` raises or the lock is lost, the tick stays due. So it
+        does if the process dies just after `work`.
+
+        when     the period, in seconds or as a timedelta; or the tick, as a datetime or a date.
+        timeout  seconds to wait for the lock. With 0, the tick is skipped if the lock is held.
+        delay    as for lock()."""
+        with Run(self, when) as job, self.lock(path, timeout=timeout, delay=delay) as grant:
+            if run(job.is_due(grant)):
+                refuse_unfinished(work(grant))
+                run(job.record(grant))
+        return job.has_worked
 
     def transaction(self) -> Transaction:
         return Transaction(self)

@@ -12,7 +12,7 @@ import contextvars
 import functools
 import inspect
 import weakref
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any, ParamSpec, TypeVar
 
 from ._callers import Caller, require_asyncio, this_task
@@ -24,6 +24,7 @@ from ._introspection import Frame, calling_frame, mark_as_async
 from ._ledger import Entry, Ledger
 from ._listeners import Listener
 from ._locks import BaseEnded, BaseLock, BaseLost
+from ._once import Run, When, refuse_unfinished
 from ._registration import BaseRegistration
 from ._statements import exit_method
 from ._transaction import BaseTransaction
@@ -268,6 +269,17 @@ class Cell(Factories[Lock], _Opens):
     renew = BaseCell._renew
     unlock = BaseCell._unlock
     leader = BaseCell._leader
+
+    async def once(self, path: str, when: When, work: Callable[[Grant], Awaitable[object]], *,
+                   timeout: float | None = None, delay: float = 0) -> bool:
+        """Awaits `work` once for each tick, like coord.Cell.once. A loss of the lock cancels it."""
+        with Run(self, when) as job:
+            async with self.lock(path, timeout=timeout, delay=delay) as grant:
+                if await job.is_due(grant):
+                    result = work(grant)
+                    refuse_unfinished(await result if inspect.isawaitable(result) else result)
+                    await job.record(grant)
+        return job.has_worked
 
     def transaction(self) -> Transaction:
         return Transaction(self)

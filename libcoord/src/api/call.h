@@ -34,6 +34,7 @@ struct call_returns {
     coord_stat *stat;
     coord_command_end *end;
     uint64_t *revision;
+    int64_t *tick_ms;
     char **path, **sequencer;
     coord_listing **listing;
     coord_children **children;

@@ -56,6 +56,7 @@ void result_return(coord_result *r, const struct call_returns *ret)
     COPY(stat);
     COPY(end);
     COPY(revision);
+    COPY(tick_ms);
     MOVE(content);
     MOVE(path);
     MOVE(sequencer);

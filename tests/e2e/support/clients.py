@@ -77,7 +77,7 @@ LANGUAGES = Go, JavaScript, Java
 
 
 class Call:
-    def __init__(self, driver: "Driver", number: str) -> None:
+    def __init__(self, driver: Any, number: str) -> None:
         self.driver, self.id = driver, number
 
     def order(self, op: str) -> "Call":

@@ -21,6 +21,8 @@ type order struct {
 	WaitMs                        int64  `json:"wait_ms"`
 	TTLMs                         int64  `json:"ttl_ms"`
 	MarginMs                      int64  `json:"margin_ms"`
+	PeriodMs int64 `json:"period_ms"`
+	TickMs int64 `json:"tick_ms"`
 	BlockMs                       int64  `json:"block_ms"`
 	IfGeneration                  uint64 `json:"if_generation"`
 	IfAbsent                      bool   `json:"if_absent"`
@@ -69,7 +71,7 @@ func describe(err error, f fields) fields {
 
 func stateOf(g coord.Grant) fields {
 	at := time.Now().UnixMilli()
-	return describe(g.Err(), fields{"at": at, "token": g.Token, "safe_ms": g.SafeFor().Milliseconds()})
+	return describe(g.Err(), fields{"at": at, "token": g.Token, "tick_ms": g.Tick.UnixMilli(), "safe_ms": g.SafeFor().Milliseconds()})
 }
 
 func (c *call) options() []coord.LockOption {
@@ -135,6 +137,17 @@ func (c *call) hold(ctx context.Context, work func(context.Context, coord.Grant)
 		return cell.Lead(ctx, c.Path, c.Value, work, c.options()...)
 	}
 	return cell.WithLock(ctx, c.Path, work, c.options()...)
+}
+
+func (c *call) once(ctx context.Context) (bool, error) {
+	work := c.obey
+	if c.Steps > 0 {
+		work = c.step
+	}
+	if c.TickMs != 0 {
+		return cell.OnceFor(ctx, c.Path, time.UnixMilli(c.TickMs), work, c.options()...)
+	}
+	return cell.Once(ctx, c.Path, millis(c.PeriodMs), work, c.options()...)
 }
 
 func (c *call) serve(ctx context.Context) error {
@@ -209,6 +222,9 @@ func (c *call) watch(ctx context.Context) error {
 func (c *call) perform(ctx context.Context) (any, error) {
 	if c.Watch {
 		return nil, c.watch(ctx)
+	}
+	if c.Op == "once" {
+		return c.once(ctx)
 	}
 	for c.Steps > 0 {
 		c.report("round", describe(c.hold(ctx, c.step), fields{}))

@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -115,6 +116,7 @@ public final class Driver {
     Map<String, Object> state = new HashMap<>(
       Map.of("at", at, "token", grant.token(), "safe_ms", grant.safeFor().toMillis())
     );
+    state.put("tick_ms", grant.tick() != null ? grant.tick().toEpochMilli() : null);
     state.put("reason", grant.lost() ? word(grant.onLoss().join()) : null);
     return state;
   }
@@ -167,7 +169,7 @@ public final class Driver {
     }
   }
 
-  private void hold(Cell.Work<IOException> work) throws IOException, InterruptedException {
+  private LockOptions options() {
     LockOptions options = LockOptions.defaults();
     options = order.has("try") || order.has("wait_ms")
       ? options.maxWait(duration("wait_ms"))
@@ -176,7 +178,18 @@ public final class Driver {
     options = order.has("transient") ? options.transientNode() : options;
     options = order.has("limit") ? options.limit((int) number("limit")) : options;
     options = order.has("ttl_ms") ? options.ttl(duration("ttl_ms")) : options;
-    options = order.has("margin_ms") ? options.margin(duration("margin_ms")) : options;
+    return order.has("margin_ms") ? options.margin(duration("margin_ms")) : options;
+  }
+
+  private boolean once() throws IOException, InterruptedException {
+    Cell.Work<IOException> work = order.has("steps") ? this::step : this::obey;
+    return order.has("tick_ms")
+      ? cell().once(text("path"), Instant.ofEpochMilli(number("tick_ms")), options(), work)
+      : cell().once(text("path"), duration("period_ms"), options(), work);
+  }
+
+  private void hold(Cell.Work<IOException> work) throws IOException, InterruptedException {
+    LockOptions options = options();
     if (text("op").equals("lead")) {
       cell().lead(text("path"), text("value"), options, work);
       return;
@@ -279,6 +292,9 @@ public final class Driver {
   private Object perform() throws IOException, InterruptedException {
     String path = text("path");
     boolean watch = order.has("watch");
+    if (text("op").equals("once")) {
+      return once();
+    }
     switch (order.has("steps") ? "repeat" : text("op")) {
       case "get":
         return watch ? follow(cell().watch(path), Driver::showNode) : showNode(cell().get(path));

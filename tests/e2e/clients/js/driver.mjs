@@ -31,6 +31,7 @@ function stateOf(grant) {
   return {
     at,
     token: grant.token,
+    tick_ms: grant.tick?.getTime(),
     safe_ms: Math.floor(grant.safeFor()),
     reason: grant.signal.reason?.reason,
   };
@@ -99,6 +100,8 @@ class Call {
       margin: margin_ms,
       signal: this.stop.signal,
     };
+    const { tick_ms, period_ms } = this.order;
+    if (op === "once") return cell.once(path, tick_ms ? new Date(tick_ms) : period_ms, options, work);
     return op === "lead"
       ? cell.lead(path, value, options, work)
       : cell.withLock(path, options, work);
@@ -136,6 +139,7 @@ class Call {
       for await (const value of cell[WATCHES[op]](path, { signal }))
         this.report("value", { value: SHOW[op](value) });
     if (watch) return undefined;
+    if (op === "once" && steps) return this.hold((grant) => this.step(grant));
     while (steps) {
       this.report("round", await this.hold((grant) => this.step(grant)).catch(describe));
       await sleep(4 * STEP_TIME);

@@ -221,6 +221,7 @@ struct report {
     char refusal[256]; /* of a certificate, at the time of the loss */
     char failure[256]; /* why no guardian was started */
     bool uncontained;
+    bool was_told_to_end; /* the command may then have stopped half way, whatever its code */
     struct killed {
         int session;
         char name[16];
@@ -313,6 +314,7 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
         int taken = signals_wait_to_forward(SURVIVOR_LOOK_MS);
         if (taken != 0)
             coord_command_signal(command, taken);
+        report->was_told_to_end = report->was_told_to_end || signals_is_end(taken);
         named = named || name_survivor(command, h->path);
     }
     note_killed(report, command);
@@ -322,6 +324,17 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
     b->killed = end.cause == COORD_COMMAND_SESSION_KILLED;
     b->taken = b->killed || end.cause == COORD_COMMAND_REVOKED;
     return end.cause == COORD_COMMAND_EXITED ? end.code : lost(cell, b, report);
+}
+
+static int keep_with_child_once(const struct cell *cell, const struct holding *h,
+                                const struct arguments *a, struct belief *b, struct report *report)
+{
+    if (!once_is_due(h->once, cell, h->lock(h->self)))
+        return EXIT_DONE;
+    int code = keep_with_child(cell, h, a, b, report);
+    if (code == EXIT_DONE && !report->was_told_to_end)
+        once_record(h->once, cell, h->lock(h->self));
+    return code;
 }
 
 void hold_print(const struct arguments *a, const char *path, const coord_lock *lock)
@@ -404,6 +417,10 @@ int hold_acquire(struct cell *cell, const struct arguments *a, const struct hold
     w.error = w.lookup.failure == COORD_OK ? acquire(cell, &w) : COORD_ERR_CANCELLED;
     if (holding->checks_cell && lookup_finish(&w.lookup) != COORD_OK && w.error != COORD_OK)
         return cell_refused_with(cell, holding->path, w.lookup.failure, w.lookup.detail);
+    if (holding->once != NULL && w.error == COORD_ERR_LOCK_HELD) {
+        holding->once->is_skipped = true;
+        return EXIT_NOT_ACQUIRED;
+    }
     if (holding->obstacle != NULL &&
         (w.error == COORD_ERR_TIMEOUT || w.error == COORD_ERR_LOCK_HELD)) {
         char *path = obstacle_of(holding, REFUSAL_LOOK_MS_MAX);
@@ -425,7 +442,9 @@ int hold_run(struct cell *cell, const struct arguments *a, const struct holding 
     struct belief belief = {.until_ms = 0};
     struct report report = {.lost = NULL};
     look(cell, &belief);
-    if (a->child != NULL) {
+    if (holding->once != NULL) {
+        code = keep_with_child_once(cell, holding, a, &belief, &report);
+    } else if (a->child != NULL) {
         code = keep_with_child(cell, holding, a, &belief, &report);
     } else {
         /* If not announced: main says why we end with an error. */

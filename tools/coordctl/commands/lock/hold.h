@@ -12,6 +12,7 @@
 #define COORDCTL_COMMANDS_LOCK_HOLD_H
 
 #include "tools/coordctl/cli/cell.h"
+#include "tools/coordctl/commands/lock/once.h"
 
 /* A lock or a leadership. `self` is passed to each. */
 struct holding {
@@ -24,7 +25,8 @@ struct holding {
     char *(*obstacle)(void *self, int64_t deadline_ms);
     /* Sends the release and does not wait for it; may be NULL. */
     void (*begin_release)(void *self);
-    bool checks_cell; /* as hold_check_cell, but in the round trip of the acquire */
+    bool checks_cell;  /* as hold_check_cell, but in the round trip of the acquire */
+    struct once *once; /* borrowed; NULL unless the command is a scheduled job */
 };
 
 /* The whole life of it; the session is open, by cell_need_holding_session. Returns the

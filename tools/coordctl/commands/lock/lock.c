@@ -139,6 +139,9 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
     const char *path = a->operands[0];
     if (option_is_set(a, &option_renew))
         return keep_renew(cell, a);
+    struct once once;
+    if (once_is_wanted(a))
+        once_init(&once, a);
     int code = cell_need_holding_session(cell, !option_is_set(a, &option_no_witness));
     if (code != EXIT_DONE)
         return code;
@@ -157,12 +160,13 @@ static int lock_hold(struct cell *cell, const struct arguments *a)
         holding.checks_cell = true;
     char *paths = list_of_paths(a);
     holding.path = paths;
+    holding.once = once_is_wanted(a) ? &once : NULL;
     code = option_ms(a, &option_keep) == 0 ? hold_run(cell, a, &holding)
                                            : hold_acquire(cell, a, &holding);
     if (option_ms(a, &option_keep) != 0 && code == EXIT_DONE)
         code = keep_lock(cell, a, self.lock);
     free(paths);
-    return code;
+    return holding.once != NULL ? once_finish(&once, cell, a, code) : code;
 }
 
 struct elect_self {
@@ -207,6 +211,10 @@ static int lock_elect(struct cell *cell, const struct arguments *a)
 static const char *check_lock(const struct arguments *a)
 {
     uint64_t limit = option_number(a, &option_limit);
+    if (once_check_arguments(a) != NULL)
+        return once_check_arguments(a);
+    if (once_is_wanted(a) && (limit != 0 || option_is_set(a, &option_shared)))
+        return "--once-per and --once-for exclude --shared and --limit";
     if (a->operands_count > 1 &&
         (option_ms(a, &option_keep) != 0 || option_is_set(a, &option_renew)))
         return "unexpected argument; --keep and --renew take one PATH or sequencer";
@@ -254,8 +262,13 @@ static const struct command rows[] = {
          "COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and signals are\n"
          "forwarded to it. When CMD exits, coordctl terminates the rest of its\n"
          "job, releases the lock and exits with CMD's code. Exits with 75 if the lock\n"
-         "was not acquired. In a cron job, use --try to skip a run while another is active,\n"
-         "and --endpoints, because cron does not pass on your environment.\n"
+         "was not acquired.\n"
+         "\n"
+         "For a cron job on several machines, give --once-per or --once-for. CMD then runs\n"
+         "only if no caller has finished the current tick, which it finds in COORD_TICK. The\n"
+         "node records the tick when CMD exits with 0. Other callers wait, and take over if\n"
+         "CMD fails; with --try they skip the tick at once. A skipped tick is silent. Give\n"
+         "--endpoints too, because cron does not pass on your environment.\n"
          "\n"
          "If the lease is about to expire, CMD gets TERM and then KILL before another\n"
          "client can acquire the lock, and the exit code is 76. A guardian process does\n"
@@ -286,7 +299,8 @@ static const struct command rows[] = {
               .takes_child = true,
               .options = {&option_shared, &option_delay, &option_try, &option_wait, &option_ttl,
                           &option_contain, &option_no_daemons, &option_no_witness, &option_keep,
-                          &option_note, &option_renew, &option_limit, &option_transient},
+                          &option_note, &option_renew, &option_limit, &option_transient,
+                          &option_once_per, &option_once_for, &option_skip_code},
               .check = check_lock},
      .holds = true,
      .shell = SHELL_SESSION,

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -39,7 +40,7 @@ public final class Cell implements AutoCloseable {
   private static final Duration RESIGN_WAIT = Duration.ofSeconds(10);
 
   /**
-   * What a leader does. It must return soon after {@link Grant#lost} becomes true.
+   * What a leader or a scheduled job does. It must return soon after {@link Grant#lost} becomes true.
    *
    * @param <E> the checked exception that it may throw
    */
@@ -147,6 +148,51 @@ public final class Cell implements AutoCloseable {
       }
       throw e;
     }
+  }
+
+  /** Like {@link #once(String, Duration, LockOptions, Work)} with the default options. */
+  public <E extends Exception> boolean once(String path, Duration period, Work<E> work)
+    throws E, InterruptedException {
+    return once(path, period, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Runs a scheduled job in this thread, under the lock of the path, unless a replica has finished
+   * the current tick or a later one. Returns whether it has run the work.
+   *
+   * <p>The node records the tick if the work returns without a loss or an interrupt. Otherwise this
+   * call throws, and a replica that waits, or calls later, runs the work again. That also happens if
+   * this process dies between the end of the work and the record.
+   *
+   * @param period its multiples in Unix time are the ticks
+   * @param options with a {@code maxWait} of zero, the tick is skipped if the lock is held
+   */
+  public <E extends Exception> boolean once(
+    String path,
+    Duration period,
+    LockOptions options,
+    Work<E> work
+  ) throws E, InterruptedException {
+    return new Job(this, path, options, "period_ms", period.toMillis()).run(work);
+  }
+
+  /** Like {@link #once(String, Instant, LockOptions, Work)} with the default options. */
+  public <E extends Exception> boolean once(String path, Instant tick, Work<E> work)
+    throws E, InterruptedException {
+    return once(path, tick, LockOptions.defaults(), work);
+  }
+
+  /**
+   * Like {@link #once(String, Duration, LockOptions, Work)} for the given tick, such as the time that
+   * a scheduler planned the run for. All replicas must give the same time.
+   */
+  public <E extends Exception> boolean once(
+    String path,
+    Instant tick,
+    LockOptions options,
+    Work<E> work
+  ) throws E, InterruptedException {
+    return new Job(this, path, options, "tick_ms", tick.toEpochMilli()).run(work);
   }
 
   /** Like {@link #lead(String, String, LockOptions, Work)} with the default options. */

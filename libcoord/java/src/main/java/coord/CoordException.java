@@ -27,6 +27,8 @@ public class CoordException extends RuntimeException {
   public static final String NOT_EMPTY = "NOT_EMPTY";
   /** A path, an option, the address or the token file is invalid. */
   public static final String INVALID = "INVALID";
+  /** The gateway or the cell is too old for the call. */
+  public static final String UNSUPPORTED = "UNSUPPORTED";
   /** The token or an access list refuses the call. */
   public static final String PERMISSION = "PERMISSION";
   /** No gateway answers at the address. */

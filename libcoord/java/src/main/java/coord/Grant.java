@@ -1,6 +1,7 @@
 package coord;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -23,6 +24,7 @@ public final class Grant implements AutoCloseable {
   private final long token;
   private final String sequencer;
   private volatile boolean hasCallbacks;
+  private volatile Instant tick;
 
   Grant(Runnable unlock, Lease lease, long token, String sequencer) {
     this.unlock = unlock;
@@ -53,6 +55,15 @@ public final class Grant implements AutoCloseable {
   /** Returns the text that names this grant to the cell. */
   public String sequencer() {
     return sequencer;
+  }
+
+  /** Returns the scheduled time that the work of {@link Cell#once} runs for, and otherwise null. */
+  public Instant tick() {
+    return tick;
+  }
+
+  void setTick(Instant due) {
+    tick = due;
   }
 
   /**

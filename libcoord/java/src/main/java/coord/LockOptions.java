@@ -82,6 +82,10 @@ public final class LockOptions {
     return with(copy -> copy.addProperty("value", value));
   }
 
+  boolean isExclusive() {
+    return !fields.has("shared") && !fields.has("limit");
+  }
+
   boolean isLimited() {
     return !isTry() && maxWait.compareTo(FOREVER) < 0;
   }

@@ -1,0 +1,29 @@
+/* record.h - the content of a scheduled job's node: its last finished tick. Pure.
+ *
+ * The record is one JSON object without white space, whose members have this order:
+ *   {"tick":TIME,"called":TIME,"finished":TIME,"host":TEXT}
+ * A later release may append members, so a reader ignores what follows the host. */
+#ifndef LIBCOORD_ONCE_RECORD_H
+#define LIBCOORD_ONCE_RECORD_H
+
+#include "libcoord/base/bytes.h"
+
+enum {
+    ONCE_HOST_BYTES = 65, /* with the NUL; a longer name is cut */
+    ONCE_RECORD_BYTES = 256,
+};
+
+/* The times are Unix milliseconds. A job that has never finished has only zeros. */
+struct once_record {
+    int64_t tick_ms;
+    int64_t called_ms; /* when the call that ran the work began */
+    int64_t finished_ms;
+    char host[ONCE_HOST_BYTES];
+};
+
+/* Returns the text, which is in `buffer`. A byte of the host that needs an escape becomes '?'. */
+struct slice once_record_format(const struct once_record *r, char buffer[ONCE_RECORD_BYTES]);
+/* Returns false if the content is neither empty nor a record. */
+bool once_record_parse(struct slice content, struct once_record *ret);
+
+#endif
