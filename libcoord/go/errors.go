@@ -21,7 +21,7 @@ const (
 	ErrNoLeader      Code = "NOT_HELD"        // nobody leads the election
 	ErrNodeExists    Code = "NODE_EXISTS"     // the condition IfAbsent does not hold
 	ErrBadGeneration Code = "BAD_GENERATION"  // the condition IfGeneration does not hold
-	ErrStale         Code = "STALE_SEQUENCER" // the condition IfHeld does not hold
+	ErrStale         Code = "STALE_SEQUENCER" // the condition IfHeld does not hold, or a kept lock has ended
 	ErrNotEmpty      Code = "NOT_EMPTY"       // the node has children
 	ErrInvalid       Code = "INVALID"         // a path, an option or the address is invalid
 	ErrUnsupported   Code = "UNSUPPORTED"     // the gateway or the cell is too old for the call

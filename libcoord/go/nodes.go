@@ -91,14 +91,21 @@ func (c *Cell) write(ctx context.Context, path string, r request, conditions []C
 	for _, condition := range conditions {
 		condition(&r)
 	}
+	return c.change(ctx, path, r, func(res response) bool {
+		return res.status == http.StatusNoContent && r.method == http.MethodDelete ||
+			res.status == http.StatusOK && generationOf(res) != 0
+	})
+}
+
+// change makes a request that must not be applied twice.
+func (c *Cell) change(ctx context.Context, path string, r request, isSuccess func(response) bool) (response, error) {
 	restart := newRestart()
 	res, err := c.send(ctx, r)
 	for err != nil && err.unsent() && restart.await(ctx, c, path, err) && ctx.Err() == nil {
 		res, err = c.send(ctx, r)
 	}
 	isUnsent := err != nil && err.unsent()
-	if err == nil && (res.status == http.StatusNoContent && r.method == http.MethodDelete ||
-		res.status == http.StatusOK && generationOf(res) != 0) {
+	if err == nil && isSuccess(res) {
 		c.heard(res)
 		return res, nil
 	}

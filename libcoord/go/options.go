@@ -67,6 +67,11 @@ func Delay(d time.Duration) LockOption {
 	return lockOption(func(t *terms) { t.fields["delay_ms"] = d.Milliseconds() })
 }
 
+// Note says why a lock is kept, for those who list it. Only [Cell.Keep] takes it.
+func Note(text string) LockOption {
+	return lockOption(func(t *terms) { t.fields["note"] = text })
+}
+
 func newTerms(path string, fields map[string]any, options []LockOption) (*terms, *Error) {
 	t := &terms{path: path, ttl: defaultTTL, fields: fields}
 	for _, option := range options {

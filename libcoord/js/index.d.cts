@@ -72,6 +72,19 @@ export interface TickGrant extends Grant {
 
 export type OnceWork = (grant: TickGrant) => unknown;
 
+export interface KeepOptions extends Pick<LeadOptions, "signal" | "try" | "timeout"> {
+  /** Says why the lock is kept, for those who list it. */
+  note?: string;
+}
+
+/** A lock that the cell holds for a set time. Nothing stops your work when it ends. */
+export interface Kept {
+  /** The fencing token. */
+  readonly token: number;
+  /** Names the lock in {@link Cell.renew} and {@link Cell.unlock}, also in another process. */
+  readonly sequencer: string;
+}
+
 export interface Node {
   readonly content: Uint8Array;
   /** The content as UTF-8. */
@@ -144,6 +157,19 @@ export class Cell {
    */
   lead<T>(path: string, value: string, work: Work<T>): Promise<T>;
   lead<T>(path: string, value: string, options: LeadOptions, work: Work<T>): Promise<T>;
+
+  /**
+   * Waits for a lock, and has the cell hold it for `duration`, even if this process ends. After
+   * `MAYBE_APPLIED` or an abort, the lock may be kept until that time has passed.
+   */
+  keep(path: string, duration: number, options?: KeepOptions): Promise<Kept>;
+  /**
+   * Moves the end of a kept lock to `duration` from now, which may be sooner than before. Rejects
+   * with `STALE_SEQUENCER` if the lock has ended.
+   */
+  renew(sequencer: string, duration: number, options?: Abortable): Promise<void>;
+  /** Releases a kept lock. Rejects with `STALE_SEQUENCER` if it has ended. */
+  unlock(sequencer: string, options?: Abortable): Promise<void>;
 
   /** The leader of an election, or null. */
   leader(path: string, options?: Abortable): Promise<Leader | null>;

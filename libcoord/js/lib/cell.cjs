@@ -3,6 +3,7 @@
 const { termsOf } = require("./claim.cjs");
 const { CoordError, isUnsent } = require("./errors.cjs");
 const { Gateway, checkText, findEndpoint } = require("./gateway.cjs");
+const { KeptLocks } = require("./kept.cjs");
 const { Line } = require("./line.cjs");
 const { CHILDREN, LEADER, NODE, read, watch, write } = require("./nodes.cjs");
 const { Job } = require("./once.cjs");
@@ -40,6 +41,7 @@ function splitArguments(options, work) {
 class Cell {
   #gateway;
   #report;
+  #kept;
   /** @type {Set<Promise<void>>} */
   #endings = new Set();
   /** @type {Map<unknown, Line>} */
@@ -56,6 +58,7 @@ class Cell {
     // In a task of its own, so that an exception cannot interrupt a renewal or a release.
     this.#report = (/** @type {CoordError} */ error) =>
       onRetry && queueMicrotask(() => onRetry(error));
+    this.#kept = new KeptLocks(this.#gateway, this.#report);
   }
 
   /**
@@ -124,6 +127,32 @@ class Cell {
       if ("value" in outcome) return outcome.value;
       this.#report(outcome.lost);
     }
+  }
+
+  /**
+   * @param {string} path
+   * @param {number} duration
+   * @param {api.KeepOptions} [options]
+   */
+  keep(path, duration, options = {}) {
+    return this.#kept.take(path, duration, options);
+  }
+
+  /**
+   * @param {string} sequencer
+   * @param {number} duration
+   * @param {api.Abortable} [options]
+   */
+  renew(sequencer, duration, { signal } = {}) {
+    return this.#kept.update("POST", sequencer, `&keep_ms=${encodeURIComponent(duration)}`, signal);
+  }
+
+  /**
+   * @param {string} sequencer
+   * @param {api.Abortable} [options]
+   */
+  unlock(sequencer, { signal } = {}) {
+    return this.#kept.update("DELETE", sequencer, "", signal);
   }
 
   /**

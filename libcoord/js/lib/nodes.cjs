@@ -152,18 +152,30 @@ async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, s
     ...(ifGeneration !== undefined && { "if-match": `"${ifGeneration}"` }),
     ...(ifAbsent && { "if-none-match": "*" }),
   };
+  const target = NODE.route + encodeURIComponent(path) + fence;
+  const whole = { ...request, target, headers, signal, timeout: CALL_TIMEOUT };
+  const response = await change(gateway, path, whole, (answer) =>
+    request.method === "PUT"
+      ? answer.status === 200 && generationOf(answer)
+      : answer.status === 204,
+  );
+  return generationOf(response);
+}
+
+/**
+ * Makes a request that must not be applied twice.
+ * @param {Gateway} gateway
+ * @param {string} path
+ * @param {Request} request
+ * @param {(response: Response) => unknown} isSuccess
+ */
+async function change(gateway, path, request, isSuccess) {
   let response;
   try {
-    const target = NODE.route + encodeURIComponent(path) + fence;
-    response = await gateway.send({ ...request, target, headers, signal, timeout: CALL_TIMEOUT });
-    const generation = generationOf(response);
-    if (
-      request.method === "PUT" ? response.status === 200 && generation : response.status === 204
-    ) {
-      gateway.heard(response);
-      return generation;
-    }
-    throw gateway.refusal(path, response);
+    response = await gateway.send(request);
+    if (!isSuccess(response)) throw gateway.refusal(path, response);
+    gateway.heard(response);
+    return response;
   } catch (error) {
     const failure = asFailure(error);
     // A proxy's 5xx leaves open whether it has passed the request on.
@@ -173,4 +185,4 @@ async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, s
   }
 }
 
-module.exports = { CHILDREN, LEADER, NODE, read, watch, write };
+module.exports = { CALL_TIMEOUT, CHILDREN, LEADER, NODE, change, read, watch, write };

@@ -468,8 +468,45 @@ class Restarts(Scene):
             staying.order("return").result()
 
 
+class KeptLocks(Scene):
+    def keep(self, **fields):
+        return self.call("keep", keep_ms=600000, **fields)
+
+    def test_a_kept_lock_outlasts_its_client_until_it_is_unlocked_or_ends(self):
+        self.path += "/a +&%"
+        kept = self.keep(note="disk swap").result()
+        self.driver.signal(signal.SIGKILL)
+        self.driver = self.start(self.proxy.url)
+        holder, = self.g.ask("GET", "/v1/holders" + quote(self.path))["holders"]
+        self.assertEqual((holder["note"], holder["token"], holder["sequencer"]), ("disk swap", kept["token"], kept["sequencer"]))
+        self.assertEqual((self.keep(**TRY).error(), self.keep(wait_ms=100).error()), ("LOCK_HELD", "TIMEOUT"))
+        waiter = self.keep()
+        self.reach(1, 1)
+        self.call("unlock", sequencer=kept["sequencer"]).result()
+        self.call("renew", sequencer=waiter.result()["sequencer"], keep_ms=1).result()
+        self.reach(0)
+        for op in "renew", "unlock":
+            self.assertEqual(self.call(op, sequencer=kept["sequencer"], keep_ms=1).error(), "STALE_SEQUENCER")
+
+    def test_a_wait_for_a_kept_lock_outlasts_one_request_and_ends_with_its_caller(self):
+        self.g.hold(self.path)
+        refusal = json.dumps({"error": "LOCK_HELD", "text": "the lock was not granted within wait_ms"}).encode()
+        self.proxy.rule = lambda _: Fate() if self.proxy.exchanges else Fate(status=409, body=refusal)
+        waiter = self.keep()
+        self.reach(1, 1)
+        self.assertEqual(waiter.order("cancel").error(), "CANCELLED")
+        self.reach(1, 0)
+
+    def test_a_kept_lock_is_not_asked_for_again_after_a_lost_answer(self):
+        self.proxy.rule = lambda _: Fate(is_cut=True)
+        self.assertEqual((self.keep().error(), len(self.proxy.exchanges), self.parties()), ("MAYBE_APPLIED", 1, (1, 0)))
+        self.proxy.rule = lambda _: Fate()
+        self.assertIn("keep_ms", self.call("keep", keep_ms=0).event("done")["text"])
+
+
 class Errors(Scene):
-    CALLS = ("lock", {}), ("lead", {"value": "me"}), ("get", {}), ("children", {"watch": True}), ("put", {}), ("delete", {})
+    CALLS = (("lock", {}), ("lead", {"value": "me"}), ("get", {}), ("children", {"watch": True}), ("put", {}), ("delete", {}),
+             ("keep", {"keep_ms": 1}), ("once", {"period_ms": 1}))
 
     def refuses(self, driver, path, code, cause):
         """Each kind of call fails, with at most one request."""
@@ -512,7 +549,7 @@ class Errors(Scene):
         self.assertEqual(self.call("lock", limit=3).error(), "INVALID")
 
 
-class Suite(Rules, Features, Closing, Restarts, Errors):
+class Suite(Rules, Features, Closing, Restarts, KeptLocks, Errors):
     changed: list[pathlib.Path]  # since the last build
 
     @contextlib.contextmanager

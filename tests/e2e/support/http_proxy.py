@@ -30,6 +30,7 @@ class Fate:
 
     status: int = 0  # the proxy answers with it
     headers: bytes = b""  # of that answer
+    body: bytes = b"<html>"  # likewise
     gate: threading.Event | None = None  # the answer waits for it
     is_cut: bool = False  # the connection closes instead of the answer
 
@@ -85,7 +86,7 @@ class Proxy(contextlib.ExitStack):
         fate = self.rule(exchange)
         self.exchanges.append(exchange)
         if fate.status:
-            near.sendall(b"HTTP/1.1 %d Proxy\r\n%sContent-Length: 6\r\n\r\n<html>" % (fate.status, fate.headers))
+            near.sendall(b"HTTP/1.1 %d Proxy\r\n%sContent-Length: %d\r\n\r\n%s" % (fate.status, fate.headers, len(fate.body), fate.body))
             return True
         with socket.create_connection(("127.0.0.1", self.port)) as far:
             far.sendall(request)

@@ -15,12 +15,13 @@ import (
 const stepTime = 50 * time.Millisecond
 
 type order struct {
-	ID, Op, Path, Value, Content  string
+	ID, Op, Path, Value, Content, Note, Sequencer  string
 	Try, Shared, Transient, Watch bool
 	Limit, Steps, Count           int
 	WaitMs                        int64  `json:"wait_ms"`
 	TTLMs                         int64  `json:"ttl_ms"`
 	MarginMs                      int64  `json:"margin_ms"`
+	KeepMs int64 `json:"keep_ms"`
 	PeriodMs int64 `json:"period_ms"`
 	TickMs int64 `json:"tick_ms"`
 	BlockMs                       int64  `json:"block_ms"`
@@ -88,6 +89,7 @@ func (c *call) options() []coord.LockOption {
 	add(c.WaitMs != 0, coord.MaxWait(millis(c.WaitMs)))
 	add(c.TTLMs != 0, coord.TTL(millis(c.TTLMs)))
 	add(c.MarginMs != 0, coord.Margin(millis(c.MarginMs)))
+	add(c.Note != "", coord.Note(c.Note))
 	return options
 }
 
@@ -250,6 +252,13 @@ func (c *call) perform(ctx context.Context) (any, error) {
 		return cell.Put(ctx, c.Path, []byte(c.Content), c.conditions()...)
 	case "delete":
 		return nil, cell.Delete(ctx, c.Path, c.conditions()...)
+	case "keep":
+		kept, err := cell.Keep(ctx, c.Path, millis(c.KeepMs), c.options()...)
+		return fields{"token": kept.Token, "sequencer": kept.Sequencer}, err
+	case "renew":
+		return nil, cell.Renew(ctx, c.Sequencer, millis(c.KeepMs))
+	case "unlock":
+		return nil, cell.Unlock(ctx, c.Sequencer)
 	case "serve":
 		return nil, c.serve(ctx)
 	case "inspect":

@@ -8,6 +8,7 @@ import coord.Child;
 import coord.Condition;
 import coord.CoordException;
 import coord.Grant;
+import coord.Kept;
 import coord.Leader;
 import coord.LockLostException;
 import coord.LockOptions;
@@ -178,6 +179,7 @@ public final class Driver {
     options = order.has("transient") ? options.transientNode() : options;
     options = order.has("limit") ? options.limit((int) number("limit")) : options;
     options = order.has("ttl_ms") ? options.ttl(duration("ttl_ms")) : options;
+    options = order.has("note") ? options.note(text("note")) : options;
     return order.has("margin_ms") ? options.margin(duration("margin_ms")) : options;
   }
 
@@ -308,6 +310,15 @@ public final class Driver {
           : showChildren(cell().children(path));
       case "put":
         return cell().put(path, text("content"), conditions());
+      case "keep":
+        Kept kept = cell().keep(path, duration("keep_ms"), options());
+        return Map.of("token", kept.token(), "sequencer", kept.sequencer());
+      case "renew":
+        cell().renew(text("sequencer"), duration("keep_ms"));
+        return null;
+      case "unlock":
+        cell().unlock(text("sequencer"));
+        return null;
       case "serve":
         serve();
         return null;

@@ -147,6 +147,10 @@ class Call {
     if (op in SHOW) return SHOW[op](await cell[op](path, { signal }));
     if (op === "put") return cell.put(path, content, conditions);
     if (op === "delete") return cell.delete(path, conditions);
+    const { keep_ms, sequencer, note, wait_ms, try: tries } = this.order;
+    if (op === "keep") return cell.keep(path, keep_ms, { note, try: tries, timeout: wait_ms, signal });
+    if (op === "renew") return cell.renew(sequencer, keep_ms);
+    if (op === "unlock") return cell.unlock(sequencer);
     if (op === "serve") return this.serve();
     if (op === "inspect") {
       const { aborted, reason } = conditions.ifHeld.signal;

@@ -17,6 +17,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -304,6 +305,35 @@ public final class Cell implements AutoCloseable {
     );
   }
 
+  /** Like {@link #keep(String, Duration, LockOptions)} with the default options. */
+  public Kept keep(String path, Duration duration) throws InterruptedException {
+    return keep(path, duration, LockOptions.defaults());
+  }
+
+  /**
+   * Waits for a lock, and has the cell hold it for the duration, even if this process ends. After
+   * {@code MAYBE_APPLIED} or an interrupt, the lock may be kept until that time has passed.
+   *
+   * @param options may have {@code maxWait} and {@code note}
+   */
+  public Kept keep(String path, Duration duration, LockOptions options)
+    throws InterruptedException {
+    return KeptLocks.take(this, path, duration, options);
+  }
+
+  /**
+   * Moves the end of a kept lock to so long from now, which may be sooner than before. Fails with
+   * {@code STALE_SEQUENCER} if the lock has ended.
+   */
+  public void renew(String sequencer, Duration duration) throws InterruptedException {
+    KeptLocks.renew(this, sequencer, duration);
+  }
+
+  /** Releases a kept lock. Fails with {@code STALE_SEQUENCER} if it has ended. */
+  public void unlock(String sequencer) throws InterruptedException {
+    KeptLocks.release(this, sequencer);
+  }
+
   /** Returns the leader of an election, if there is one. */
   public Optional<Leader> leader(String path) throws InterruptedException {
     return read(View.LEADER, path);
@@ -379,14 +409,18 @@ public final class Cell implements AutoCloseable {
     Arrays.stream(conditions)
       .filter(c -> c.header != null)
       .forEach(c -> request.header(c.header, c.value));
+    return change(path, request, answer ->
+      method.equals("PUT") ? answer.status() == 200 && answer.isTagged() : answer.status() == 204
+    );
+  }
+
+  /** Makes a request that must not be applied twice. */
+  Gateway.Response change(String path, Request request, Predicate<Gateway.Response> isSuccess)
+    throws InterruptedException {
     Gateway.Response response = null;
     try {
       response = sendOnce(request);
-      if (
-        method.equals("PUT")
-          ? response.status() == 200 && response.isTagged()
-          : response.status() == 204
-      ) {
+      if (isSuccess.test(response)) {
         gateway.heard(response);
         return response;
       }

@@ -25,4 +25,9 @@ public final class Condition {
   public static Condition ifHeld(Grant grant) {
     return new Condition(null, "if_seq=" + Gateway.encode(grant.sequencer()));
   }
+
+  /** The lock is still kept when the cell applies the write. */
+  public static Condition ifKept(Kept lock) {
+    return new Condition(null, "if_seq=" + Gateway.encode(lock.sequencer()));
+  }
 }

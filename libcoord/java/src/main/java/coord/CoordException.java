@@ -21,7 +21,7 @@ public class CoordException extends RuntimeException {
   public static final String NODE_EXISTS = "NODE_EXISTS";
   /** {@link Condition#ifGeneration} does not hold. */
   public static final String BAD_GENERATION = "BAD_GENERATION";
-  /** {@link Condition#ifHeld} does not hold. */
+  /** {@link Condition#ifHeld} does not hold, or a kept lock has ended. */
   public static final String STALE_SEQUENCER = "STALE_SEQUENCER";
   /** The node has children. */
   public static final String NOT_EMPTY = "NOT_EMPTY";

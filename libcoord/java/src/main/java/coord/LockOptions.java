@@ -55,6 +55,12 @@ public final class LockOptions {
     return with(copy -> copy.addProperty("delay_ms", delay.toMillis()));
   }
 
+  /** Says why a lock is kept, for those who list it. Only {@link Cell#keep} takes it. */
+  public LockOptions note(String text) {
+    Gateway.checkText("note", text);
+    return with(copy -> copy.addProperty("note", text));
+  }
+
   /** Fails with {@code TIMEOUT} after waiting so long. With zero, a held lock is {@code LOCK_HELD}. */
   public LockOptions maxWait(Duration wait) {
     return new LockOptions(fields, wait.compareTo(FOREVER) < 0 ? wait : FOREVER, ttl, margin);
@@ -80,6 +86,11 @@ public final class LockOptions {
   LockOptions candidate(String value) {
     Gateway.checkText("value", value);
     return with(copy -> copy.addProperty("value", value));
+  }
+
+  /** Returns a copy of the request's fields that were set. */
+  JsonObject fields() {
+    return fields.deepCopy();
   }
 
   boolean isExclusive() {
