@@ -171,7 +171,11 @@ func (cl *claim) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), cl.terms.ttl)
 	defer cancel()
 	for pauses := (backoff{}); ; {
-		res, err := cl.cell.send(ctx, request{method: http.MethodDelete, target: cl.target(), timeout: releaseWait})
+		r := request{method: http.MethodDelete, target: cl.target(), timeout: releaseWait}
+		if cl.terms.unawaited {
+			r.header = http.Header{"Prefer": {"respond-async"}}
+		}
+		res, err := cl.cell.send(ctx, r)
 		if err == nil && (res.status == http.StatusNoContent || res.status == http.StatusGone) {
 			return
 		}

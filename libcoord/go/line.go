@@ -23,9 +23,10 @@ type line struct {
 }
 
 type lineKey struct {
-	body   string
-	margin time.Duration
-	try    *terms // a try must not get the refusal of an earlier one
+	body      string
+	margin    time.Duration
+	unawaited bool
+	try       *terms // a try must not get the refusal of an earlier one
 }
 
 type caller struct {
@@ -35,7 +36,7 @@ type caller struct {
 
 // awaitClaim returns a claim that is granted or has failed, or nil if ctx ends first.
 func (c *Cell) awaitClaim(ctx context.Context, t *terms, retries *retrier) *claim {
-	key := lineKey{body: string(t.body), margin: t.margin}
+	key := lineKey{body: string(t.body), margin: t.margin, unawaited: t.unawaited}
 	if t.try {
 		key.try = t
 	}

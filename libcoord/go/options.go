@@ -14,7 +14,7 @@ const (
 // terms are what a caller asks of a lock.
 type terms struct {
 	path              string
-	try               bool
+	try, unawaited    bool
 	ttl, margin, wait time.Duration
 	fields            map[string]any // of the gateway's request
 	body              []byte
@@ -37,6 +37,10 @@ var (
 	// Transient removes the lock's node with its last holder. Use it for paths
 	// that are locked only once, such as one for each order.
 	Transient LockOption = lockOption(func(t *terms) { t.fields["transient"] = true })
+
+	// AsyncRelease makes the call return when the gateway has the release, and not
+	// when the cell has applied it. The sequencer then stays valid for a moment.
+	AsyncRelease LockOption = lockOption(func(t *terms) { t.unawaited = true })
 )
 
 // Limit makes the lock a semaphore with n permits. All callers must give the same n.

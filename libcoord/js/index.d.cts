@@ -40,6 +40,11 @@ export interface LockOptions extends LeadOptions {
   shared?: boolean;
   /** Makes the lock a semaphore with so many permits. All callers must give the same number. */
   limit?: number;
+  /**
+   * With false, the call ends when the gateway has the release, and not when the cell has applied
+   * it. The sequencer then stays valid for a moment.
+   */
+  awaitRelease?: boolean;
 }
 
 /** The proof that a lock is held. Pass it to whatever needs the lock. */

@@ -233,6 +233,12 @@ static void release(struct http_claim *c)
         claim_close_unattached(c);
         return;
     }
+    /* The session's next acquire follows this release, and shares its log entry. */
+    if (c->is_unawaited && c->was_brief && lock != NULL && c->election == NULL) {
+        on_released(c,
+                    &(coord_result){.error = coord_unlock_async(lock, COORD_FOREVER, NULL, NULL)});
+        return;
+    }
     if (lock == NULL)
         coord_cancel(c->session, c);
     else if (c->election == NULL)
@@ -319,11 +325,16 @@ static void on_acquired(void *context, const coord_result *r)
     advance(c);
 }
 
+static bool prefers_async(const struct exchange *x)
+{
+    const char *wishes = web_header(x->connection, "Prefer");
+    return wishes != NULL && strcasestr(wishes, "respond-async") != NULL;
+}
+
 /* A client that may give up wants its id soon, because it needs the id to leave the queue. */
 static int64_t first_wait_ms(const struct http_claim *c)
 {
-    const char *wishes = web_header(c->x->connection, "Prefer");
-    if (wishes != NULL && strcasestr(wishes, "respond-async") != NULL)
+    if (prefers_async(c->x))
         return FIRST_WAIT_MS_ASYNC;
     return ms_min(c->ttl_ms / 6, FIRST_WAIT_MS_MAX);
 }
@@ -477,7 +488,8 @@ void claim_delete(struct exchange *x)
     c->promised_ms = c->release_ms = 0;
     answer(c);
     c->x = x;
-    c->answer_ms = x->arrival_ms + DELETE_WAIT_MS;
+    c->is_unawaited = prefers_async(x);
+    c->answer_ms = x->arrival_ms + (c->is_unawaited ? 0 : DELETE_WAIT_MS);
     advance(c);
 }
 

@@ -34,10 +34,11 @@ struct http_claim {
     struct loss loss;
     bool is_lost, is_closing;
     bool was_brief;
-    bool is_try;      /* it never waits in the queue */
-    bool is_waiting;  /* it was reported as waiting, and is not granted */
-    bool is_resuming; /* its lock is being adopted */
-    bool is_spare;    /* the claim has ended, and only its session is left */
+    bool is_unawaited; /* its DELETE was answered before the release */
+    bool is_try;       /* it never waits in the queue */
+    bool is_waiting;   /* it was reported as waiting, and is not granted */
+    bool is_resuming;  /* its lock is being adopted */
+    bool is_spare;     /* the claim has ended, and only its session is left */
 };
 
 /* ---- claim.c ---- */

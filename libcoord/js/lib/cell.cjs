@@ -325,7 +325,7 @@ class Cell {
   async #awaitClaim(terms, timeout, retries) {
     renewer.prepare();
     // A try must not get the refusal of an earlier one.
-    const key = terms.once ? terms : `${terms.margin} ${terms.body}`;
+    const key = terms.once ? terms : `${terms.margin} ${terms.unawaited} ${terms.body}`;
     const line = this.#lines.get(key) ?? new Line(this.#gateway, terms, this.#report);
     this.#lines.set(key, line);
     /** @type {import("./line.cjs").Caller} */

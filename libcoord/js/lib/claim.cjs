@@ -54,7 +54,9 @@ function termsOf(path, options, value) {
     ttl_ms: ttl,
     delay_ms: delay,
   });
-  return { path, ttl, margin, once, timeout: timeout > 0 ? timeout : Infinity, signal, body };
+  const unawaited = options.awaitRelease === false;
+  const longest = timeout > 0 ? timeout : Infinity;
+  return { path, ttl, margin, once, unawaited, timeout: longest, signal, body };
 }
 
 /** One attempt to hold a lock. Its requests do not depend on the caller's signal. */
@@ -197,6 +199,7 @@ class Claim {
         const response = await this.#gateway.send({
           method: "DELETE",
           target: targetOf(first.id),
+          headers: this.#terms.unawaited ? { prefer: "respond-async" } : {},
           timeout: DELETE_TIMEOUT,
           isUrgent: true,
         });

@@ -273,20 +273,25 @@ class Factories(BaseCell, Generic[L]):
     _lock_type: type[L]
 
     def lock(self, path: str, *others: str, shared: bool = False, timeout: float | None = None,
-             delay: float = 0, transient: bool = False) -> L:
+             delay: float = 0, transient: bool = False, await_release: bool = True) -> L:
         """The lock of a path, or those of several paths: all or none, and without deadlock.
 
         timeout    seconds to wait. Then `with` raises Timeout; with 0 it raises LockHeld.
         delay      seconds for which the lock stays unavailable if its session expires.
-        transient  the node goes with its last holder and waiter, unless it has content or children."""
-        return self._lock_type(self, Wish((path, *others), timeout, delay, transient, shared=shared))
+        transient  the node goes with its last holder and waiter, unless it has content or children.
+        await_release
+                   if false, the block ends before the cell has applied the release. The sequencer
+                   then stays valid for a moment."""
+        return self._lock_type(self, Wish((path, *others), timeout, delay, transient, shared=shared,
+                                          awaits_release=await_release))
 
     def semaphore(self, path: str, limit: int, *, timeout: float | None = None,
-                  delay: float = 0, transient: bool = False) -> L:
+                  delay: float = 0, transient: bool = False, await_release: bool = True) -> L:
         """One of `limit` permits. All users of the path must give the same limit."""
         if limit is None:  # a Wish would take it for a lock
             raise TypeError("limit: must be int, not None")
-        return self._lock_type(self, Wish((path,), timeout, delay, transient, limit=limit))
+        return self._lock_type(self, Wish((path,), timeout, delay, transient, limit=limit,
+                                          awaits_release=await_release))
 
     def elect(self, path: str, value: Data = b"", *, timeout: float | None = None,
               delay: float = 0, transient: bool = False) -> L:

@@ -35,6 +35,7 @@ class Wish:
     shared: bool = False
     limit: int | None = None  # of a semaphore
     value: bytes | None = None  # of an election
+    awaits_release: bool = True
 
     def request(self, try_timeout: float | None) -> Request:
         options = ffi.new("coord_lock_options *", lib.coord_lock_options_init)
@@ -234,7 +235,7 @@ class Claim:
 
     async def release(self, wait: Wait) -> None:
         """The library goes on releasing after a timeout or an interrupt. The caller drops it."""
-        if self.safe_ms() > 0:
+        if self.safe_ms() > 0 and self.wish.awaits_release:
             call, ms = Call(), c_ms(self.connection.settings.timeout, "timeout")
             with mutex:
                 call.started(self._unlock(ms, lib.post_result, call.name))

@@ -1,6 +1,7 @@
 """As contender.c, with the Python package."""
 
 import contextlib
+import itertools
 import json
 import sys
 import time
@@ -12,8 +13,8 @@ op, path, steps, ttl_ms = sys.argv[1:]
 
 while True:
     with contextlib.suppress(coord.Error), coord.connect(ttl=int(ttl_ms) / 1000) as cell:
-        while True:
-            with cell.lock(path) if op == "lock" else cell.elect(path, "python") as grant:
+        for await_release in itertools.cycle((False, True)):
+            with cell.lock(path, await_release=await_release) if op == "lock" else cell.elect(path, "python") as grant:
                 for _ in range(int(steps)):
                     print(json.dumps({"id": op, "event": "step", "at": time.time_ns() // 1_000_000,
                                       "token": grant.sequencer.generation, "safe_ms": int(grant.safe_for * 1000)}))

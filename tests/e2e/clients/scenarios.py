@@ -468,6 +468,21 @@ class Restarts(Scene):
             staying.order("return").result()
 
 
+class AsyncRelease(Scene):
+    def test_only_the_option_makes_a_release_async_and_it_outlasts_its_client(self):
+        first = self.hold(async_release=True, **LONG)
+        second = self.call("lock", **LONG)
+        self.reach(1, 1)
+        first.order("return").result()
+        second.event("granted")
+        second.order("return").result()
+        self.hold(async_release=True, **LONG).order("return").result()
+        self.call("close").result()
+        self.driver.signal(signal.SIGKILL)
+        self.reach(0)
+        self.assertEqual([b"respond-async" in exchange.request for exchange in self.proxy.seen("DELETE")], [True, False, True])
+
+
 class KeptLocks(Scene):
     def keep(self, **fields):
         return self.call("keep", keep_ms=600000, **fields)
@@ -549,7 +564,7 @@ class Errors(Scene):
         self.assertEqual(self.call("lock", limit=3).error(), "INVALID")
 
 
-class Suite(Rules, Features, Closing, Restarts, KeptLocks, Errors):
+class Suite(Rules, Features, Closing, Restarts, AsyncRelease, KeptLocks, Errors):
     changed: list[pathlib.Path]  # since the last build
 
     @contextlib.contextmanager

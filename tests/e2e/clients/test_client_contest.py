@@ -48,7 +48,7 @@ class Contender:
             self.read_count += 1
             event = json.loads(line)
             if event["event"] == "step" and event["safe_ms"] > 0:
-                self.steps[event["id"]].append(Step(event["at"], event["token"], self.process.pid))
+                self.steps[event["id"].split()[0]].append(Step(event["at"], event["token"], self.process.pid))
 
     def describe(self):
         runs = self.run, *([self.gateway.running] if self.gateway else [])
@@ -84,6 +84,7 @@ class Contest(unittest.TestCase):
                                                       JAVA_TOOL_OPTIONS="-Djava.net.preferIPv4Stack=true"))
             for op, steps in STEPS.items():
                 driver.send(id=op, op=op, path="/" + op, value=language.name, steps=steps, ttl_ms=TTL_MS)
+            driver.send(id="lock async", op="lock", path="/lock", steps=STEPS["lock"], ttl_ms=TTL_MS, async_release=True)
             return driver
         return Contender(language.name, launch, gateway)
 

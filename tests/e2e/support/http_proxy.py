@@ -17,6 +17,7 @@ class Exchange:
     method: str
     target: str
     arrival: float  # Unix time
+    request: bytes
     answer: bytes = b""  # the server's body, once it has come
 
     @property
@@ -82,7 +83,7 @@ class Proxy(contextlib.ExitStack):
         """Returns whether the connection stays open."""
         request = receive(near)
         method, target = request.decode(errors="replace").split(" ")[:2]
-        exchange = Exchange(method, target, time.time())
+        exchange = Exchange(method, target, time.time(), request)
         fate = self.rule(exchange)
         self.exchanges.append(exchange)
         if fate.status:

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,19 +17,20 @@ import (
 const stepTime = 50 * time.Millisecond
 
 type order struct {
-	ID, Op, Path, Value, Content, Note, Sequencer  string
-	Try, Shared, Transient, Watch bool
-	Limit, Steps, Count           int
-	WaitMs                        int64  `json:"wait_ms"`
-	TTLMs                         int64  `json:"ttl_ms"`
-	MarginMs                      int64  `json:"margin_ms"`
-	KeepMs int64 `json:"keep_ms"`
-	PeriodMs int64 `json:"period_ms"`
-	TickMs int64 `json:"tick_ms"`
-	BlockMs                       int64  `json:"block_ms"`
-	IfGeneration                  uint64 `json:"if_generation"`
-	IfAbsent                      bool   `json:"if_absent"`
-	IfHeld                        string `json:"if_held"`
+	ID, Op, Path, Value, Content, Note, Sequencer string
+	Try, Shared, Transient, Watch                 bool
+	Limit, Steps, Count                           int
+	WaitMs                                        int64  `json:"wait_ms"`
+	TTLMs                                         int64  `json:"ttl_ms"`
+	MarginMs                                      int64  `json:"margin_ms"`
+	AsyncRelease                                  bool   `json:"async_release"`
+	KeepMs                                        int64  `json:"keep_ms"`
+	PeriodMs                                      int64  `json:"period_ms"`
+	TickMs                                        int64  `json:"tick_ms"`
+	BlockMs                                       int64  `json:"block_ms"`
+	IfGeneration                                  uint64 `json:"if_generation"`
+	IfAbsent                                      bool   `json:"if_absent"`
+	IfHeld                                        string `json:"if_held"`
 }
 
 type call struct {
@@ -83,6 +86,7 @@ func (c *call) options() []coord.LockOption {
 		}
 	}
 	add(c.Try, coord.Try)
+	add(c.AsyncRelease, coord.AsyncRelease)
 	add(c.Shared, coord.Shared)
 	add(c.Transient, coord.Transient)
 	add(c.Limit != 0, coord.Limit(c.Limit))
@@ -270,7 +274,8 @@ func (c *call) perform(ctx context.Context) (any, error) {
 		var times []int64
 		for len(times) < c.Count {
 			began := time.Now()
-			if err := cell.WithLock(ctx, c.Path, idle); err != nil {
+			path := strings.ReplaceAll(c.Path, "#", strconv.Itoa(len(times)))
+			if err := cell.WithLock(ctx, path, idle, c.options()...); err != nil {
 				return nil, err
 			}
 			times = append(times, time.Since(began).Microseconds())

@@ -179,6 +179,7 @@ public final class Driver {
     options = order.has("transient") ? options.transientNode() : options;
     options = order.has("limit") ? options.limit((int) number("limit")) : options;
     options = order.has("ttl_ms") ? options.ttl(duration("ttl_ms")) : options;
+    options = order.has("async_release") ? options.asyncRelease() : options;
     options = order.has("note") ? options.note(text("note")) : options;
     return order.has("margin_ms") ? options.margin(duration("margin_ms")) : options;
   }
@@ -245,7 +246,7 @@ public final class Driver {
     List<Long> times = new ArrayList<>();
     while (times.size() < number("count")) {
       long began = System.nanoTime();
-      cell().lock(text("path")).close();
+      cell().lock(text("path").replace("#", Integer.toString(times.size())), options()).close();
       times.add((System.nanoTime() - began) / 1000);
     }
     return times;

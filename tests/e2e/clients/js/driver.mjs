@@ -99,9 +99,11 @@ class Call {
       ttl: ttl_ms,
       margin: margin_ms,
       signal: this.stop.signal,
+      awaitRelease: !this.order.async_release,
     };
     const { tick_ms, period_ms } = this.order;
-    if (op === "once") return cell.once(path, tick_ms ? new Date(tick_ms) : period_ms, options, work);
+    if (op === "once")
+      return cell.once(path, tick_ms ? new Date(tick_ms) : period_ms, options, work);
     return op === "lead"
       ? cell.lead(path, value, options, work)
       : cell.withLock(path, options, work);
@@ -120,7 +122,9 @@ class Call {
     const times = [];
     while (times.length < this.order.count) {
       const began = performance.now();
-      await cell.withLock(this.order.path, () => {});
+      const { path, transient, async_release } = this.order;
+      const options = { transient, awaitRelease: !async_release };
+      await cell.withLock(path.replace("#", times.length), options, () => {});
       times.push((performance.now() - began) * 1000);
     }
     return times;
@@ -148,7 +152,8 @@ class Call {
     if (op === "put") return cell.put(path, content, conditions);
     if (op === "delete") return cell.delete(path, conditions);
     const { keep_ms, sequencer, note, wait_ms, try: tries } = this.order;
-    if (op === "keep") return cell.keep(path, keep_ms, { note, try: tries, timeout: wait_ms, signal });
+    if (op === "keep")
+      return cell.keep(path, keep_ms, { note, try: tries, timeout: wait_ms, signal });
     if (op === "renew") return cell.renew(sequencer, keep_ms);
     if (op === "unlock") return cell.unlock(sequencer);
     if (op === "serve") return this.serve();

@@ -256,7 +256,11 @@ final class Claim {
       ended.run();
       return;
     }
-    cell.gateway.sendInLoop(cell.gateway.request("DELETE", target, RELEASE_WAIT), this::deleted);
+    Request request = cell.gateway.request("DELETE", target, RELEASE_WAIT);
+    if (!options.awaitsRelease) {
+      request.header("Prefer", "respond-async");
+    }
+    cell.gateway.sendInLoop(request, this::deleted);
   }
 
   private void deleted(Gateway.Response response, CoordException unreachable) {

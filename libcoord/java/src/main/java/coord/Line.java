@@ -21,7 +21,7 @@ final class Line {
   private static final int MAX_CLAIMS = 32;
 
   /** Only a try has an owner, so that it does not get the refusal of an earlier one. */
-  record Key(String body, Duration margin, Object owner) {}
+  record Key(String body, Duration margin, boolean awaitsRelease, Object owner) {}
 
   private static final class Caller {
 
@@ -48,7 +48,12 @@ final class Line {
   static Claim await(Cell cell, String path, LockOptions options, long nanos, Retrier retries)
     throws InterruptedException {
     Caller caller = new Caller();
-    Key key = new Key(options.body(path), options.margin(), options.isTry() ? caller : null);
+    Key key = new Key(
+      options.body(path),
+      options.margin(),
+      options.awaitsRelease,
+      options.isTry() ? caller : null
+    );
     Map<Key, Line> lines = cell.lines;
     Line line;
     Runnable wake = caller.served::countDown;

@@ -15,19 +15,28 @@ public final class LockOptions {
     new JsonObject(),
     FOREVER,
     Duration.ofSeconds(12),
-    null
+    null,
+    true
   );
 
   private final JsonObject fields;
   private final Duration margin; // null: the default
   final Duration maxWait;
   final Duration ttl;
+  final boolean awaitsRelease;
 
-  private LockOptions(JsonObject fields, Duration maxWait, Duration ttl, Duration margin) {
+  private LockOptions(
+    JsonObject fields,
+    Duration maxWait,
+    Duration ttl,
+    Duration margin,
+    boolean awaitsRelease
+  ) {
     this.fields = fields;
     this.maxWait = maxWait;
     this.ttl = ttl;
     this.margin = margin;
+    this.awaitsRelease = awaitsRelease;
   }
 
   /** Returns the options of an exclusive lock that waits without a limit. */
@@ -63,12 +72,18 @@ public final class LockOptions {
 
   /** Fails with {@code TIMEOUT} after waiting so long. With zero, a held lock is {@code LOCK_HELD}. */
   public LockOptions maxWait(Duration wait) {
-    return new LockOptions(fields, wait.compareTo(FOREVER) < 0 ? wait : FOREVER, ttl, margin);
+    return new LockOptions(
+      fields,
+      wait.compareTo(FOREVER) < 0 ? wait : FOREVER,
+      ttl,
+      margin,
+      awaitsRelease
+    );
   }
 
   /** Sets how long the lock stays held after its holder has died: 2 to 60 seconds; by default 12. */
   public LockOptions ttl(Duration lease) {
-    return new LockOptions(fields, maxWait, Objects.requireNonNull(lease), margin);
+    return new LockOptions(fields, maxWait, Objects.requireNonNull(lease), margin, awaitsRelease);
   }
 
   /**
@@ -76,7 +91,15 @@ public final class LockOptions {
    * of the {@link #ttl(Duration) ttl}, and the limit is a quarter.
    */
   public LockOptions margin(Duration warning) {
-    return new LockOptions(fields, maxWait, ttl, Objects.requireNonNull(warning));
+    return new LockOptions(fields, maxWait, ttl, Objects.requireNonNull(warning), awaitsRelease);
+  }
+
+  /**
+   * Makes {@link Grant#close} return when the gateway has the release, and not when the cell has
+   * applied it. The sequencer then stays valid for a moment.
+   */
+  public LockOptions asyncRelease() {
+    return new LockOptions(fields, maxWait, ttl, margin, false);
   }
 
   Duration margin() {
@@ -127,6 +150,6 @@ public final class LockOptions {
   private LockOptions with(Consumer<JsonObject> change) {
     JsonObject copy = fields.deepCopy();
     change.accept(copy);
-    return new LockOptions(copy, maxWait, ttl, margin);
+    return new LockOptions(copy, maxWait, ttl, margin, awaitsRelease);
   }
 }
