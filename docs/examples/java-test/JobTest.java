@@ -1,6 +1,7 @@
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
 
+import coord.Cell;
 import coord.LockLostException;
 import coord.testing.TestCell;
 import java.time.Duration;
@@ -13,16 +14,17 @@ public class JobTest {
   @Test
   public void runsAgainOnlyAfterALoss() throws Exception {
     try (TestCell server = TestCell.start()) {
-      Instant now = Instant.now();
+      Cell cell = server.cell();
+      Instant tick = Instant.now();
       assertThrows(LockLostException.class, () ->
-        Job.oncePerHour(server.cell(), now, grant -> {
+        cell.once("/jobs/report", tick, grant -> {
           server.revoke("/jobs/report");
           grant.awaitLoss(Duration.ofMinutes(1));
         })
       );
       AtomicInteger runs = new AtomicInteger();
       for (int replica = 0; replica < 3; replica++) {
-        Job.oncePerHour(server.cell(), now, grant -> runs.incrementAndGet());
+        cell.once("/jobs/report", tick, grant -> runs.incrementAndGet());
       }
       assertEquals(1, runs.get());
     }

@@ -78,7 +78,6 @@ class Go(Page):
         self.leads("./lead")
 
     def test_the_pages_test_passes(self):
-        self.shows("A scheduled job", "go", "go/job/job.go")
         self.shows("Test your program", "go", "go/job/job_test.go")
         self.follow("Install")
         shutil.copytree(self.clone / "docs/examples/go/job", self.folder / "job")
@@ -113,10 +112,8 @@ class JavaScript(Page):
         self.leads("node", shutil.copy(self.clone / "docs/examples/js/lead.mjs", self.folder))
 
     def install_with_the_pages_test(self):
-        self.shows("A scheduled job", "js", "js/job.cjs")
         self.shows("Test your program", "js", "js/job.test.cjs")
         self.follow("Install")
-        shutil.copy(self.clone / "docs/examples/js/job.cjs", self.folder)
         shutil.copy(self.clone / "docs/examples/js/job.test.cjs", self.folder / "job.test.js")
 
     def test_the_pages_test_passes_and_both_kinds_of_module_share_their_classes(self):
@@ -163,7 +160,6 @@ class Java(Page):
         shutil.copytree(self.clone / "docs/examples/java", self.folder / "src/main/java")
         clients.succeed(self.folder / "bin/mvn", "compile", cwd=self.folder)
         self.leads("java", *clients.SHORT_LIVED_JVM, "-cp", f"target/classes:{jar}.jar:{clients.GSON}", "Lead")
-        self.shows("A scheduled job", "java", "java/Job.java")
         self.shows("Test your program", "java", "java-test/JobTest.java")
         path = f"target/classes:{jar}.jar:{clients.GSON}:/usr/share/java/junit4.jar"
         clients.succeed("javac", "-cp", path, "-d", "target/classes", self.clone / "docs/examples/java-test/JobTest.java", cwd=self.folder)

@@ -11,8 +11,8 @@ import (
 )
 
 func TestTheJobRunsAgainOnlyAfterALoss(t *testing.T) {
-	server, now, runs := coordtest.Start(t), time.Now(), 0
-	err := OncePerHour(context.Background(), server.Cell, now, func(ctx context.Context) error {
+	server, tick := coordtest.Start(t), time.Now()
+	_, err := server.Cell.OnceFor(context.Background(), "/jobs/report", tick, func(ctx context.Context, _ coord.Grant) error {
 		server.Revoke("/jobs/report")
 		<-ctx.Done()
 		return ctx.Err()
@@ -21,9 +21,9 @@ func TestTheJobRunsAgainOnlyAfterALoss(t *testing.T) {
 		t.Fatalf("got %v, want a loss", err)
 	}
 	for replica := 0; replica < 3; replica++ {
-		err := OncePerHour(context.Background(), server.Cell, now, func(context.Context) error { runs++; return nil })
-		if err != nil || runs != 1 {
-			t.Fatalf("got %v and %d runs, want one run", err, runs)
+		ran, err := server.Cell.OnceFor(context.Background(), "/jobs/report", tick, func(context.Context, coord.Grant) error { return nil })
+		if err != nil || ran != (replica == 0) {
+			t.Fatalf("replica %d: got %v and %v, want one run", replica, ran, err)
 		}
 	}
 }

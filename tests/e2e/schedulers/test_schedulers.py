@@ -1,0 +1,233 @@
+#!/usr/bin/python3
+"""Plays the page "Scheduled jobs" with the real frameworks. The files beside this one pin their versions.
+
+Each timer is changed to fire every second, and each period to three seconds. So most calls must skip their tick."""
+
+import fcntl
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import sys
+
+from support import cell, clients, gateways, manual, package, replicas
+
+import coord
+
+HERE = pathlib.Path(cell.ROOT, "tests/e2e/schedulers")
+CACHE = clients.ROOT.resolve() / "build/schedulers"
+PERIOD_MS = 3000
+EVERY_SECOND = {'"0 0 3 * * *"': '"* * * * * *"'}
+# gocron needs a later Go than Debian 12 has. The module proxy serves this one.
+GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.22.12.linux-"
+REPORTS_PY = """def send_report(grant):
+    with open("ticks", "a") as file:
+        print(grant.tick.isoformat(), file=file)
+"""
+REPORTS_JS = """import { appendFileSync } from "node:fs";
+export const sendReport = (grant) => appendFileSync("ticks", `${grant.tick.getTime()}\\n`);
+"""
+REPORTS_GO = """package reports
+import ("context"; "fmt"; "os"; "coord.example/coord")
+var file, _ = os.Create("ticks")
+func Send(_ context.Context, g coord.Grant) error { _, err := fmt.Fprintln(file, g.Tick.UnixMilli()); return err }
+"""
+REPORTS_JAVA = """import java.nio.file.*;
+@org.springframework.scheduling.annotation.EnableScheduling
+public class Reports {
+  static void send(coord.Grant grant) {
+    try {
+      Files.writeString(Path.of("ticks"), grant.tick() + "\\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    } catch (java.io.IOException e) {
+      throw new java.io.UncheckedIOException(e);
+    }
+  }
+  public static void main(String[] args) {
+    ShedLock.run();
+    new org.springframework.context.annotation.AnnotationConfigApplicationContext(Reports.class, ReportJob.class);
+  }
+}"""
+CELERY_CONFIG = """broker_url = "filesystem://"
+broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue", "polling_interval": 0.2}
+"""
+SHEDLOCK_JAVA = """import java.time.*;
+import net.javacrumbs.shedlock.core.*;
+public class ShedLock {
+  static final Duration HOUR = Duration.ofHours(1);
+  static LockConfiguration terms(String name, Duration most, Duration least) { return new LockConfiguration(Instant.now(), name, most, least); }
+  static void run() {
+    LockProvider provider = new CoordLockProvider(coord.Cell.create());
+    LockingTaskExecutor executor = new DefaultLockingTaskExecutor(provider);
+    for (int i = 0; i < 2; i++) {
+      executor.executeWithLock((Runnable) () -> System.out.println("rival: " + provider.lock(terms("free", HOUR, Duration.ZERO))),
+                               terms("free", HOUR, Duration.ZERO));
+      executor.executeWithLock((Runnable) () -> System.out.println("at least"), terms("least", HOUR.multipliedBy(9), HOUR));
+    }
+    provider.lock(terms("longer", HOUR, Duration.ZERO)).get().extend(HOUR.multipliedBy(3), Duration.ZERO).get();
+    SimpleLock ended = provider.lock(terms("ended", Duration.ofMillis(1), Duration.ZERO)).get();
+    while (provider.lock(terms("ended", HOUR, Duration.ZERO)).isEmpty()) {}
+    ended.unlock();
+  }
+}"""
+
+
+def fetched(name, pins, *command):
+    """Returns a folder in which the command has run on copies of the files `pins`. It runs again when they change."""
+    folder, wanted = CACHE / name, repr(command) + "".join((HERE / pin).read_text() for pin in pins)
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / f"{name}.stamp", "a+", encoding="utf-8") as stamp:
+        fcntl.flock(stamp, fcntl.LOCK_EX)
+        stamp.seek(0)
+        if stamp.read() != wanted or not folder.exists():
+            stamp.truncate(0)
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir()
+            for pin in pins:
+                shutil.copy(HERE / pin, folder)
+            done = cell.run(command, 300, cwd=folder, env={**os.environ, "MAVEN_OPTS": " ".join(clients.SHORT_LIVED_JVM)})
+            assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
+            stamp.write(wanted)
+    return folder
+
+
+class Page(manual.Page):
+    PAGE = "use/scheduled-jobs.md"
+
+    def setUp(self):
+        super().setUp()
+        self.scene(cell.Cell(1))
+
+    def write(self, name, text, changes=None):
+        for old, new in (changes or {}).items():
+            self.assertIn(old, text)
+            text = text.replace(old, new)
+        (self.folder / name).parent.mkdir(exist_ok=True)
+        (self.folder / name).write_text(text)
+
+    def gateway(self):
+        return {"COORD_GATEWAY": self.enterContext(gateways.Gateway(self.cell)).url}
+
+    def runs_once_per_tick(self, *command, **environment):
+        """Returns the lines that the command has printed."""
+        def ticks():
+            return list(map(replicas.ms_of, (self.folder / "ticks").read_text().split("\n")[:-1]))
+
+        self.write("ticks", "")
+        with (coord.connect(self.cell.endpoints) as own, own.watch("/jobs/report", lock=True, from_revision=own.get("/ready").revision) as events,
+              cell.Running(command, cwd=self.folder, env={**package.environment(self.cell), **environment}, start_new_session=True) as run):
+            calls_count = records_count = 0
+            try:
+                while records_count < 2 or calls_count < records_count + 2:
+                    kind = events.get(cell.deadline(60)).kind
+                    calls_count += kind == coord.EventKind.LOCK_FREE
+                    records_count += kind == coord.EventKind.CONTENT
+                    self.assertLess(calls_count, 30)
+            except (coord.Timeout, AssertionError) as error:
+                raise AssertionError(f"{calls_count} calls, {records_count} records: {run.said()}{run.complained()}") from error
+            finally:
+                os.killpg(run.process.pid, signal.SIGKILL)  # Celery has a child
+            self.assertIn(replicas.ms_of(json.loads(own.get("/jobs/report").value)["tick"]), ticks())
+            self.assertEqual(ticks(), sorted({tick for tick in ticks() if tick % PERIOD_MS == 0}))
+            return run.lines()
+
+
+class Shell(Page):
+    def setUp(self):
+        super().setUp()
+        self.names.update({"a:7400,b:7400,c:7400": self.cell.endpoints, "/usr/bin": cell.BIN, "/usr/local/bin/report": "echo reported"})
+
+    def test_the_commands(self):
+        said = self.follow("Scheduled jobs")
+        self.assertEqual(("not again" in said, "once a month" in said), (False, True))
+
+    def test_cron(self):
+        line = self.documented("Scheduled jobs", "crontab").replace("0 3 * * * ", "")
+        self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
+
+    def test_a_systemd_timer(self):
+        service, timer = (self._real(block.text, "") for block in manual.blocks(self.PAGE, "A systemd timer"))
+        self.write("report.service", service)
+        self.write("report.timer", timer)
+        self.assertEqual(clients.succeed("systemd-analyze", "verify", "--man=no", self.folder / "report.timer"), "")
+        line = " ".join(re.findall(r"(?m)^(?:Environment|ExecStart)=(.*)", service))
+        self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
+
+
+class Python(Page):
+    def setUp(self):
+        super().setUp()
+        folder = fetched("python", ["requirements.txt"], sys.executable, "-m", "pip", "install", "--no-deps", "--only-binary=:all:",
+                         "--target=site", "--requirement=requirements.txt")
+        self.path = f"{self.folder}:{folder}/site:{package.SITE}"
+        self.write("reports.py", REPORTS_PY)
+
+    def test_apscheduler(self):
+        self.write("main.py", self.documented("APScheduler", "python"), {"hour=3": 'second="*"', "24 * 3600": "3"})
+        self.runs_once_per_tick(sys.executable, "main.py", PYTHONPATH=self.path)
+
+    def test_celery_beat(self):
+        self.write("jobs.py", self.documented("Celery beat", "python"),
+                   {"crontab(hour=3, minute=0)": "crontab(hour=3, minute=0) and 1", "24 * 3600": "3"})
+        self.write("settings.py", CELERY_CONFIG)
+        (self.folder / "queue").mkdir()
+        self.runs_once_per_tick(sys.executable, "-m", "celery", "--app=jobs", "worker", "--beat", "--pool=solo", "--without-mingle",
+                                PYTHONPATH=self.path, CELERY_CONFIG_MODULE="settings")
+
+
+class JavaScript(Page):
+    def test_node_cron(self):
+        folder = fetched("js", ["package.json", "package-lock.json"], "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund",
+                         "--no-update-notifier")
+        shutil.copytree(folder, self.folder, dirs_exist_ok=True)
+        shutil.copytree(clients.ROOT / "libcoord/js", self.folder / "node_modules/coord-client")
+        self.write("reports.js", REPORTS_JS)
+        self.write("main.js", self.documented("node-cron", "js"), {**EVERY_SECOND, "24 * 3600": "3"})
+        self.runs_once_per_tick("node", "main.js", **self.gateway())
+
+
+class Go(Page):
+    @staticmethod
+    def compiler():
+        version, machine = clients.succeed("go", "env", "GOVERSION", "GOARCH").split()
+        if int(re.match(r"go1\.(\d+)", version)[1]) >= 21:
+            return "go"
+        folder = fetched("go-toolchain", [], "sh", "-ec", 'GOMODCACHE=$PWD GOFLAGS=-modcacherw go mod download "$0"; chmod -R +x golang.org',
+                         GO_TOOLCHAIN + machine)
+        return str(folder / (GO_TOOLCHAIN + machine) / "bin/go")
+
+    def test_gocron(self):
+        go = self.compiler()
+        shutil.copytree(fetched("go", ["go.mod", "go.sum"], go, "mod", "download"), self.folder, dirs_exist_ok=True)
+        self.write("reports/reports.go", REPORTS_GO)
+        self.write("main.go", self.documented("gocron", "go"), {**EVERY_SECOND, "24*time.Hour": "3*time.Second"})
+        clients.succeed(go, "mod", "edit", "-require=coord.example/coord@v0.0.0",
+                        f"-replace=coord.example/coord={clients.ROOT}/libcoord/go", cwd=self.folder)
+        clients.succeed(go, "build", "-ldflags=-s -w", "-o", "main", cwd=self.folder, seconds=300)
+        self.runs_once_per_tick("./main", **self.gateway())
+
+
+class Java(Page):
+    def compile(self):
+        """Returns the command that runs a class."""
+        folder = fetched("java", ["pom.xml"], "mvn", "--batch-mode", "--quiet", "-Dmdep.outputFile=class-path",
+                         "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath")
+        path = f"classes:{clients.GSON}:{(folder / 'class-path').read_text()}"
+        clients.succeed("javac", *("-J" + option for option in clients.SHORT_LIVED_JVM), "-proc:none", "-cp", path, "-d", "classes",
+                        "-sourcepath", clients.ROOT / "libcoord/java/src/main/java", *self.folder.glob("*.java"), cwd=self.folder)
+        return "java", *clients.SHORT_LIVED_JVM, "-cp", path
+
+    def test_spring_and_shedlock(self):
+        self.write("Reports.java", REPORTS_JAVA)
+        self.write("ReportJob.java", self.documented("Spring", "java"), {**EVERY_SECOND, "ofDays(1)": "ofSeconds(3)"})
+        self.write("ShedLock.java", SHEDLOCK_JAVA)
+        self.write("CoordLockProvider.java", self.documented("ShedLock", "java"))
+        said = self.runs_once_per_tick(*self.compile(), "Reports", **self.gateway())
+        self.assertEqual(said, ["rival: Optional.empty", "at least", "rival: Optional.empty"])
+        hours = {lock["path"]: round(lock["holders"][0]["lease_left_ms"] / 3_600_000) for lock in self.cell.json("locks", "/shedlock")["locks"]}
+        self.assertEqual(hours, {"/shedlock/least": 1, "/shedlock/longer": 3, "/shedlock/ended": 1})
+
+
+if __name__ == "__main__":
+    cell.main()
