@@ -141,6 +141,21 @@ static void test_session_patience__it_moves_to_the_leader_behind_its_forwarder(v
     bench_release(b);
 }
 
+static void test_session_patience__a_standby_that_names_the_target_twice_does_not_forward(void)
+{
+    char target[sizeof b->address];
+    open_short();
+    bench_down(b);
+    snprintf(target, sizeof target, "%s", b->address);
+    b->forwarder = target[0] == 'a' ? "b:1" : "a:1";
+    for (int is_again = 0; is_again <= 1; is_again++) {
+        bench_up(b);
+        bench_redirect(b, target);
+        CU_ASSERT_STRING_EQUAL(b->out.named_leader, is_again ? "" : target);
+    }
+    bench_release(b);
+}
+
 /* Two servers are cut off from the others: one still names the other, which knows
  * nobody. Before long the third is asked, whatever the two say. */
 static void test_session_patience__two_that_know_no_better_are_not_all_that_is_asked(void)
@@ -289,6 +304,7 @@ int main(int argc, char **argv)
         TEST(test_session_patience__one_that_was_slow_is_found_again_in_time),
         TEST(test_session_patience__a_former_forwarder_is_not_blamed_for_a_silent_leader),
         TEST(test_session_patience__it_moves_to_the_leader_behind_its_forwarder),
+        TEST(test_session_patience__a_standby_that_names_the_target_twice_does_not_forward),
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
         TEST(test_session_patience__an_attach_waits_longer_among_more_sessions),

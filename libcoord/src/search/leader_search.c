@@ -258,10 +258,12 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
     uint32_t to = 0;
     note_answer(f, proxied);
     bool named = address != NULL && endpoint_learn(f, address, &to);
-    *ret_leader = named && to != f->current ? f->endpoints[to].address : "";
+    /* A forwarder that names the current server may have only just learned that it leads. If it
+     * does so again, it does not forward. */
+    bool is_news = to != f->current || (to != f->asked && f->redirects_count == 0);
+    *ret_leader = named && is_news ? f->endpoints[to].address : "";
     if (!named)
         return choose_untried(f, now_ns);
-    /* A forwarder that names the current server has only just learned that it leads. */
     const struct client_endpoint *e = &f->endpoints[to];
     if (to == f->asked || (e->has_broken && e->avoid_until_ns > now_ns) ||
         f->redirects_count >= CLIENT_REDIRECTS_MAX)

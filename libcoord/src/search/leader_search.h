@@ -76,7 +76,7 @@ void leader_search_timed_out(struct leader_search *f, bool proxied);
 /* The current server is of no use, and is avoided for so long. */
 bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms);
 /* The current server does not lead, and names this address, which may be NULL or empty.
- * *ret_leader is the address if it is that of another server, and else "". */
+ * *ret_leader is that address, or "" if the answer is a dead end. */
 bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
                             bool proxied, const char **ret_leader);
 /* Chooses a later leader that a follower has named. Returns false if the address is invalid, or if
