@@ -20,6 +20,7 @@ DAY_MS = 86_400_000
 YEAR_MS = 366 * DAY_MS
 TICK_MS = 1_700_000_000_000
 LONG = {"ttl_ms": 60000}  # does not end during a scenario
+CELL = G = OPERATOR = None  # all tests share a cell, its gateway, and a client that may do everything
 
 
 def setUpModule():
@@ -31,7 +32,7 @@ def setUpModule():
 
 def record_of(tick_ms, host="other"):
     tick = replicas.text_of(tick_ms).replace("+00:00", "Z")
-    return json.dumps({"tick": tick, "called": tick, "finished": tick, "host": host}, separators=",:")
+    return json.dumps({"tick": tick, "called": tick, "finished": tick, "host": host}, separators=(",", ":"))
 
 
 class Scene:
@@ -308,7 +309,7 @@ class Routes(Scene, unittest.TestCase):
         before = OPERATOR.stat(self.path)
         answer = self.ask("check", holder, TICK_MS + 400, period_ms=1000).expect(200)
         self.assertEqual((answer["due"], answer["tick_ms"], OPERATOR.stat(self.path)), (True, TICK_MS, before))
-        for fields in {}, {"period_ms": 1, "tick_ms": 1}, {"period_ms": YEAR_MS + 1}, {"period_ms": "1h"}:
+        for fields in {"tick_ms": 1, "period_ms": 1}, {"period_ms": YEAR_MS + 1}, {"period_ms": -1}:
             self.assertIn("period_ms", self.ask("check", holder, **fields).expect(400)["text"])
         self.assertIn("tick_ms", self.ask("record", holder).expect(400)["text"])
 

@@ -147,7 +147,7 @@ class Shell(Page):
         self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
 
     def test_a_systemd_timer(self):
-        service, timer = (self._real(block.text, "") for block in manual.blocks(self.PAGE, "A systemd timer"))
+        service, timer = (self._real(block.text, "") for block in manual.blocks("use/scheduled-jobs.md", "A systemd timer"))
         self.write("report.service", service)
         self.write("report.timer", timer)
         self.assertEqual(clients.succeed("systemd-analyze", "verify", "--man=no", self.folder / "report.timer"), "")
