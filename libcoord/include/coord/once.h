@@ -61,7 +61,7 @@ COORD_API COORD_MUST_USE coord_error coord_once(coord_session *session, const ch
  * @ret_tick_ms  the tick to work for, or 0 if the work must be skipped.
  *
  * Returns COORD_OK, or:
- *   COORD_ERR_INVALID     also if the node holds something else than a record, or a record from
+ *   COORD_ERR_INVALID     also if the node holds other content than a record, or a record from
  *                         the future. The detail says what to do.
  *   COORD_ERR_PERMISSION  the caller could not record the tick, which needs the right `write`. */
 COORD_API COORD_MUST_USE coord_error coord_once_check(coord_session *session, const char *sequencer,

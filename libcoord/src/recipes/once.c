@@ -55,7 +55,7 @@ static coord_error take_record(struct call *c, coord_error e, struct once_record
     result_clear(&c->result);
     return is_record ? COORD_OK
                      : fail(COORD_ERR_INVALID,
-                            "the node holds something else than the record of a scheduled job; use "
+                            "the node holds something else, and no record of a scheduled job; use "
                             "another path, or empty the node with: coordctl put PATH ''");
 }
 
@@ -93,8 +93,8 @@ static coord_error decide(struct call *c, coord_error e)
     if (verdict == ONCE_FUTURE) {
         timestamp_format(last.tick_ms, tick);
         return fail(COORD_ERR_INVALID,
-                    "the record is from the future: %s finished the tick %s; correct its clock or "
-                    "this one, and empty the node with: coordctl put PATH ''",
+                    "the record is from the future: %s finished the tick %s; if this clock is "
+                    "right, correct that one and run: coordctl put PATH ''",
                     last.host, tick);
     }
     CHECK(job->due_ms > last.tick_ms);
