@@ -1,6 +1,6 @@
 "use strict";
 
-const { isDate } = require("node:util").types;
+const { isDate, isGeneratorObject } = require("node:util").types;
 
 const { CoordError, asFailure, isTemporary } = require("./errors.cjs");
 const { parse } = require("./gateway.cjs");
@@ -58,7 +58,8 @@ class Job {
     if (tick !== 0) {
       grant.signal.throwIfAborted();
       this.hasWorked = true;
-      await work(Object.assign(grant, { tick: new Date(tick) }));
+      const result = await work(Object.assign(grant, { tick: new Date(tick) }));
+      if (isGeneratorObject(result)) throw new TypeError("work: must not be a generator");
       grant.signal.throwIfAborted(); // the work may have stopped half way
       await this.#step(grant, "record", `tick_ms=${tick}`, 204);
     }

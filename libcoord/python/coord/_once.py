@@ -20,10 +20,10 @@ _MS = datetime.timedelta(milliseconds=1)
 
 
 def refuse_unfinished(result: object) -> None:
-    """Raises if the work has only made a coroutine or a generator, whose body has not run."""
+    """Raises if the work has only made an awaitable or a generator, whose body has not finished."""
     if inspect.iscoroutine(result):
         result.close()
-    elif not (inspect.isgenerator(result) or inspect.isasyncgen(result)):
+    elif not (inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result)):
         return
     raise TypeError("work: must not be a generator, and an async function needs a cell of coord.aio")
 
