@@ -148,7 +148,8 @@ static void *supervise(void *context)
     m->end = (coord_command_end){.size = sizeof m->end,
                                  .code = end->code,
                                  .start_error = end->start_error,
-                                 .uncontained = end->uncontained};
+                                 .uncontained = end->uncontained,
+                                 .was_told = end->was_told};
     if (end->lost)
         m->end.cause = m->lost != COORD_COMMAND_EXITED ? m->lost : COORD_COMMAND_LEASE_LOW;
     if (!end->exited)

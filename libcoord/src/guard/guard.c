@@ -287,6 +287,7 @@ static void take_reports(struct guard *guard)
         }
         end->lost |= report == GUARD_REPORT_LOST;
         end->uncontained |= report == GUARD_REPORT_NO_NAMESPACE;
+        end->was_told |= report == GUARD_REPORT_TOLD;
     }
     if (guard->over && !end->exited) {
         end->lost = end->start_error == 0;

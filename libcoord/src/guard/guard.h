@@ -15,6 +15,7 @@ struct guard_end {
     int code;         /* as a shell reports it */
     int start_error;  /* an errno, or 0 */
     bool uncontained; /* no PID namespace was available */
+    bool was_told;    /* see coord_command_end */
     bool exited;      /* the guardian saw all of it die, and tells the witness so */
 };
 

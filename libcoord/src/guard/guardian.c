@@ -509,6 +509,8 @@ _Noreturn static void run(char **argv)
     group_untie(&g.ties, GROUP_ALL); /* a search can miss a daemon's worker while others exit */
     if (g.lost)
         say(GUARD_REPORT_LOST);
+    if (g.was_told)
+        say(GUARD_REPORT_TOLD);
     say(GUARD_REPORT_EXIT - g.code); /* first: without it the holder tells the witness, too */
     await_daemons(&g, witness, argv);
     tell_witness(witness, &(char){WITNESS_COMMAND_DEAD}, 1);

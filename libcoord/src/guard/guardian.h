@@ -50,6 +50,7 @@ enum {
     GUARD_REPORT_KILLED = 4 << 24,   /* another session that is being ended; see guard_killed */
     GUARD_REPORT_LOST = -1,
     GUARD_REPORT_NO_NAMESPACE = -2,
+    GUARD_REPORT_TOLD = -3,     /* the job was asked to end, by a signal or at the terminal */
     GUARD_REPORT_EXIT = -100,   /* minus the exit code; the last report: all of it is dead */
     GUARD_REPORT_ERRNO = -1000, /* minus the errno with which the command failed to start */
 };

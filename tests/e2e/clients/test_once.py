@@ -4,6 +4,8 @@
 import asyncio
 import datetime
 import json
+import os
+import pty
 import signal
 import socket
 import tempfile
@@ -157,6 +159,21 @@ class Coordctl(Scenarios, unittest.TestCase):
             self.assertIsNone(self.recorded())
         self.assertTrue(self.call(steps=1).result())
 
+    def test_a_command_that_exits_with_0_when_told_to_end_is_a_failure(self):
+        script = "trap 'exit 0' INT TERM QUIT; while :; do sleep 0.2; echo working; done"
+        for how in "Ctrl-C", signal.SIGTERM, signal.SIGQUIT:
+            with self.subTest(how):
+                self.setUp()
+                pid, terminal = pty.fork()
+                if pid == 0:
+                    for number in signal.SIGINT, signal.SIGQUIT:  # a background job ignores them
+                        signal.signal(number, signal.SIG_DFL)
+                    os.execve(cell.COORDCTL, ["coordctl", "lock", "--once-per", "1d", self.path, "--", "sh", "-c", script], CELL.environment())
+                self.addCleanup(os.close, terminal)
+                self.assertIn(b"working", os.read(terminal, 100))
+                os.write(terminal, b"\x03") if how == "Ctrl-C" else os.kill(pid, how)
+                self.assertEqual((os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), self.recorded()), (1, None))
+
     def test_a_record_that_fails_is_reported(self):
         done = CELL.ctl("lock", "--once-per", "1d", self.path, "--", cell.COORDCTL, "put", self.path, "mine")
         self.assertEqual((done.returncode, OPERATOR.get(self.path).value), (2, b"mine"))
@@ -193,7 +210,10 @@ class Python(Scenarios, unittest.TestCase):
 
         def refused(_):
             raise coord.LockHeld("of another lock")
-        for work, error in (coroutine, TypeError), (generator, TypeError), (refused, coord.LockHeld):
+
+        def future(_):
+            return self.enterContext(asyncio.Runner()).get_loop().create_future()
+        for work, error in (coroutine, TypeError), (generator, TypeError), (future, TypeError), (refused, coord.LockHeld):
             self.assertRaises(error, OPERATOR.once, self.path, 60, work, timeout=0)
         self.assertRaises(coord.Invalid, OPERATOR.once, self.path, 0, print)
         self.assertIsNone(self.recorded())

@@ -314,12 +314,12 @@ static int keep_with_child(const struct cell *cell, const struct holding *h,
         int taken = signals_wait_to_forward(SURVIVOR_LOOK_MS);
         if (taken != 0)
             coord_command_signal(command, taken);
-        report->was_told_to_end = report->was_told_to_end || signals_is_end(taken);
         named = named || name_survivor(command, h->path);
     }
     note_killed(report, command);
     coord_command_close(command);
     report->uncontained = end.uncontained;
+    report->was_told_to_end = end.was_told;
     report->start_error = end.start_error;
     b->killed = end.cause == COORD_COMMAND_SESSION_KILLED;
     b->taken = b->killed || end.cause == COORD_COMMAND_REVOKED;
@@ -332,6 +332,7 @@ static int keep_with_child_once(const struct cell *cell, const struct holding *h
     if (!once_is_due(h->once, cell, h->lock(h->self)))
         return EXIT_DONE;
     int code = keep_with_child(cell, h, a, b, report);
+    h->once->was_stopped = code == EXIT_DONE && report->was_told_to_end;
     if (code == EXIT_DONE && !report->was_told_to_end)
         once_record(h->once, cell, h->lock(h->self));
     return code;

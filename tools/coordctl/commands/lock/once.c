@@ -94,6 +94,9 @@ int once_finish(const struct once *o, const struct cell *cell, const struct argu
     const char *path = a->operands[0];
     if (o->is_skipped)
         return (int)option_number(a, &option_skip_code);
+    if (o->was_stopped)
+        return text_fail(EXIT_REFUSED, "%s: the command was told to end, so its tick stays due",
+                         path);
     if (o->error == COORD_OK)
         return code;
     if (o->due_ms != 0)

@@ -12,6 +12,7 @@ struct once {
     int64_t period_ms, tick_ms, called_ms; /* as for coord_once_check */
     int64_t due_ms;                        /* the tick that the command runs for, or 0 */
     bool is_skipped;
+    bool was_stopped;  /* the command has exited with 0, but after a request to end */
     coord_error error; /* of the check or the record */
     char detail[256];
 };
