@@ -166,6 +166,26 @@ static void use_locks(const struct opened *o)
     NOTHING(coord_lock_lost(o->lock));
 }
 
+static bool on_work(void *context, coord_lock *lock, int64_t tick_ms)
+{
+    (void)context, (void)lock, (void)tick_ms;
+    wrong++;
+    return true;
+}
+
+static void use_scheduled_jobs(const struct opened *o)
+{
+    const char *sequencer = "00000000000000000000000000000000:1:x:1:/a";
+    coord_once_options daily = COORD_ONCE_OPTIONS_INIT;
+    daily.period_ms = 86400000;
+    int64_t tick_ms = 0;
+    REFUSED(coord_once(o->session, "/fork", &daily, DEADLINE_MS, on_work, NULL, NULL));
+    REFUSED(coord_once_check(o->session, sequencer, 0, 1, 1, DEADLINE_MS, &tick_ms));
+    REFUSED(coord_once_check_async(o->session, sequencer, 0, 1, 1, DEADLINE_MS, on_done, NULL));
+    REFUSED(coord_once_record(o->session, sequencer, 1, 1, DEADLINE_MS));
+    REFUSED(coord_once_record_async(o->session, sequencer, 1, 1, DEADLINE_MS, on_done, NULL));
+}
+
 static void use_watches_and_elections(const struct opened *o)
 {
     coord_session *s = o->session;
@@ -372,6 +392,7 @@ static void use_and_close(const struct opened *o)
     use_nodes(o);
     use_transactions(o);
     use_locks(o);
+    use_scheduled_jobs(o);
     use_watches_and_elections(o);
     use_sessions(o);
     use_async_forms(o);
