@@ -161,7 +161,7 @@ class Coordctl(Scenarios, unittest.TestCase):
 
     def test_a_command_that_exits_with_0_when_told_to_end_is_a_failure(self):
         script = "trap 'exit 0' INT TERM QUIT; while :; do sleep 0.2; echo working; done"
-        for how in "Ctrl-C", signal.SIGTERM, signal.SIGQUIT:
+        for how in signal.SIGINT, signal.SIGTERM, signal.SIGQUIT:
             with self.subTest(how):
                 self.setUp()
                 pid, terminal = pty.fork()
@@ -171,7 +171,10 @@ class Coordctl(Scenarios, unittest.TestCase):
                     os.execve(cell.COORDCTL, ["coordctl", "lock", "--once-per", "1d", self.path, "--", "sh", "-c", script], CELL.environment())
                 self.addCleanup(os.close, terminal)
                 self.assertIn(b"working", os.read(terminal, 100))
-                os.write(terminal, b"\x03") if how == "Ctrl-C" else os.kill(pid, how)
+                if how == signal.SIGINT:  # Ctrl-C reaches only the command
+                    os.write(terminal, b"\x03")
+                else:
+                    os.kill(pid, how)
                 self.assertEqual((os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), self.recorded()), (1, None))
 
     def test_a_record_that_fails_is_reported(self):
