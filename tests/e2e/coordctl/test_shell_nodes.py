@@ -376,7 +376,7 @@ class ShellNodes(unittest.TestCase):
         self.cell.ok("put", "--parents", "/completed/one", "1")
         self.assertEqual(completed("coordctl", "st"), ["stat", "status", "step-down"])
         self.assertEqual(completed("coordctl", "session", ""), ["ls", "kill"])
-        self.assertEqual(completed("coordctl", "lock", "--s"), ["--shared"])
+        self.assertEqual(completed("coordctl", "lock", "--sh"), ["--shared"])
         self.assertEqual(completed("coordctl", "session", "kill", "--w"), ["--wait"])
         self.assertEqual(completed("coordctl", "--dead"), ["--deadline"])
         # Anybody can make names: as they are typed, and nothing in them is run.
