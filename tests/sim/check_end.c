@@ -41,11 +41,19 @@ static bool is_any_locked(const struct sim *s, char *why, size_t why_bytes)
     return false;
 }
 
+/* A member with a damaged log needs a snapshot of the last slot that it may have accepted. If that
+ * slot was never chosen, only further writes bring one, and the run makes none at its end. */
+static bool can_catch_up(const struct sim *s, const struct server *n)
+{
+    return server_is_sound(s, n->id) &&
+           !(n->disk.durable.log_damaged && n->disk.rows_count > s->truth.prefix);
+}
+
 bool check_end_reached(const struct sim *s, char *why, size_t why_bytes)
 {
     for (uint32_t i = 0; i < s->servers_count; i++) {
         const struct server *n = &s->servers[i];
-        if (!server_is_sound(s, n->id))
+        if (!can_catch_up(s, n))
             continue;
         if (n->flipped) {
             snprintf(why, why_bytes, "member %" PRIu32 " (%s) has a wrong state still", n->id,
@@ -131,7 +139,7 @@ static void compare_state(struct sim *s, const struct server *n)
 void check_end(struct sim *s)
 {
     for (uint32_t i = 0; i < s->servers_count; i++)
-        if (server_is_sound(s, s->servers[i].id))
+        if (can_catch_up(s, &s->servers[i]))
             compare_state(s, &s->servers[i]);
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         watcher_settled(&s->clients[i]);
