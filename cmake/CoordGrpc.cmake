@@ -126,7 +126,8 @@ function(coord_carry_grpc target)
         return()
     endif()
     set_target_properties(${target} PROPERTIES COORD_CARRIES_GRPC ON)
-    set(tuning ${PROJECT_SOURCE_DIR}/coordd/net/shim/grpc_carried.c ${PROJECT_SOURCE_DIR}/coordd/net/shim/grpc_late_tags.c)
+    set(tuning grpc_carried.c grpc_late_tags.c grpc_old_glibc.c)
+    list(TRANSFORM tuning PREPEND ${PROJECT_SOURCE_DIR}/coordd/net/shim/)
     set(names
         ABSL_DETECTION="${COORD_ABSL_DETECTION}"
         GRPC_BEGIN_OP="${COORD_GRPC_BEGIN_OP}"
@@ -136,14 +137,6 @@ function(coord_carry_grpc target)
         COMPILE_OPTIONS -fno-lto COMPILE_DEFINITIONS "${names}")
     target_link_options(${target} PRIVATE -Wl,--gc-sections
         -Wl,--wrap=${COORD_GRPC_BEGIN_OP},--wrap=${COORD_GRPC_END_OP})
-
-    # gRPC's relocations occupy 400 KiB of each process unless they are packed. A C library that
-    # defines DT_RELR can load the packed form.
-    include(CheckCSourceCompiles)
-    set(packed -Wl,-z,pack-relative-relocs)
-    set(CMAKE_REQUIRED_LINK_OPTIONS -Wl,--fatal-warnings ${packed})
-    check_c_source_compiles("#include <elf.h>\nint main(void) { return DT_RELR; }" COORD_HAS_RELR)
-    if(COORD_HAS_RELR AND NOT COORD_SANITIZE)
-        target_link_options(${target} PRIVATE ${packed})
-    endif()
+    # Relocations stay unpacked, which costs 400 KiB in each process: glibc 2.34 cannot load the packed form.
+    target_link_options(${target} PRIVATE -Wl,--wrap=arc4random,--wrap=_dl_find_object)
 endfunction()
