@@ -3,7 +3,6 @@
 
 Each timer is changed to fire every second, and each period to three seconds. So most calls must skip their tick."""
 
-import fcntl
 import json
 import os
 import pathlib
@@ -12,16 +11,13 @@ import shutil
 import signal
 import sys
 
-from support import cell, clients, gateways, manual, package, replicas
+from support import cell, clients, gateways, manual, package, registries, replicas
 
 import coord
 
 HERE = pathlib.Path(cell.ROOT, "tests/e2e/schedulers")
-CACHE = clients.ROOT.resolve() / "build/schedulers"
 PERIOD_MS = 3000
 EVERY_SECOND = {'"0 0 3 * * *"': '"* * * * * *"'}
-# gocron needs a later Go than Debian 12 has. The module proxy serves this one.
-GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.22.12.linux-"
 REPORTS_PY = """def send_report(grant):
     with open("ticks", "a") as file:
         print(grant.tick.isoformat(), file=file)
@@ -71,25 +67,6 @@ public class ShedLock {
     ended.unlock();
   }
 }"""
-
-
-def fetched(name, pins, *command):
-    """Returns a folder in which the command has run on copies of the files `pins`. It runs again when they change."""
-    folder, wanted = CACHE / name, repr(command) + "".join((HERE / pin).read_text() for pin in pins)
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / f"{name}.stamp", "a+", encoding="utf-8") as stamp:
-        fcntl.flock(stamp, fcntl.LOCK_EX)
-        stamp.seek(0)
-        if stamp.read() != wanted or not folder.exists():
-            stamp.truncate(0)
-            shutil.rmtree(folder, ignore_errors=True)
-            folder.mkdir()
-            for pin in pins:
-                shutil.copy(HERE / pin, folder)
-            done = cell.run(command, 300, cwd=folder, env={**os.environ, "MAVEN_OPTS": " ".join(clients.SHORT_LIVED_JVM)})
-            assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-            stamp.write(wanted)
-    return folder
 
 
 class Page(manual.Page):
@@ -158,9 +135,8 @@ class Shell(Page):
 class Python(Page):
     def setUp(self):
         super().setUp()
-        folder = fetched("python", ["requirements.txt"], sys.executable, "-m", "pip", "install", "--no-deps", "--only-binary=:all:",
-                         "--target=site", "--requirement=requirements.txt")
-        self.path = f"{self.folder}:{folder}/site:{package.SITE}"
+        site = registries.python_site("schedulers-python", HERE / "requirements.txt")
+        self.path = f"{self.folder}:{site}:{package.SITE}"
         self.write("reports.py", REPORTS_PY)
 
     def test_apscheduler(self):
@@ -178,8 +154,8 @@ class Python(Page):
 
 class JavaScript(Page):
     def test_node_cron(self):
-        folder = fetched("js", ["package.json", "package-lock.json"], "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund",
-                         "--no-update-notifier")
+        folder = registries.fetched("schedulers-js", HERE.glob("package*.json"), "npm", "ci", "--ignore-scripts", "--no-audit",
+                                    "--no-fund", "--no-update-notifier")
         shutil.copytree(folder, self.folder, dirs_exist_ok=True)
         shutil.copytree(clients.ROOT / "libcoord/js", self.folder / "node_modules/coord-client")
         self.write("reports.js", REPORTS_JS)
@@ -188,18 +164,9 @@ class JavaScript(Page):
 
 
 class Go(Page):
-    @staticmethod
-    def compiler():
-        version, machine = clients.succeed("go", "env", "GOVERSION", "GOARCH").split()
-        if int(re.match(r"go1\.(\d+)", version)[1]) >= 21:
-            return "go"
-        folder = fetched("go-toolchain", [], "sh", "-ec", 'GOMODCACHE=$PWD GOFLAGS=-modcacherw go mod download "$0"; chmod -R +x golang.org',
-                         GO_TOOLCHAIN + machine)
-        return str(folder / (GO_TOOLCHAIN + machine) / "bin/go")
-
     def test_gocron(self):
-        go = self.compiler()
-        shutil.copytree(fetched("go", ["go.mod", "go.sum"], go, "mod", "download"), self.folder, dirs_exist_ok=True)
+        go = registries.current_go()  # gocron needs a later one than Debian 12 has
+        shutil.copytree(registries.fetched("schedulers-go", HERE.glob("go.*"), go, "mod", "download"), self.folder, dirs_exist_ok=True)
         self.write("reports/reports.go", REPORTS_GO)
         self.write("main.go", self.documented("gocron", "go"), {**EVERY_SECOND, "24*time.Hour": "3*time.Second"})
         clients.succeed(go, "mod", "edit", "-require=coord.example/coord@v0.0.0",
@@ -211,9 +178,8 @@ class Go(Page):
 class Java(Page):
     def compile(self):
         """Returns the command that runs a class."""
-        folder = fetched("java", ["pom.xml"], "mvn", "--batch-mode", "--quiet", "-Dmdep.outputFile=class-path",
-                         "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath")
-        path = f"classes:{clients.GSON}:{(folder / 'class-path').read_text()}"
+        jars = registries.class_path("schedulers-java", HERE / "pom.xml")
+        path = f"classes:{clients.GSON}:{jars}"
         clients.succeed("javac", *("-J" + option for option in clients.SHORT_LIVED_JVM), "-proc:none", "-cp", path, "-d", "classes",
                         "-sourcepath", clients.ROOT / "libcoord/java/src/main/java", *self.folder.glob("*.java"), cwd=self.folder)
         return "java", *clients.SHORT_LIVED_JVM, "-cp", path
