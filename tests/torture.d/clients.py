@@ -13,6 +13,7 @@ from support import cell
 
 CLIENT = os.path.join(cell.HELPERS, "torture-client")
 WORKERS = ("registers=4", "readers=1", "locks=4", "keepers=5", "elections=2", "watches=2")
+CACHED_READERS = "cached=1"
 # A Byzantine cell is slower, and its stale reads may be lies.
 BYZANTINE_WORKERS = ("registers=1", "readers=1", "locks=2", "keepers=2", "elections=1", "watches=2",
                      "no-stale-reads")
@@ -64,6 +65,7 @@ class Clients:
         self.seed = seed
         self.workers = workers
         self.chapter = 0
+        self.caches = False  # in this chapter
         self.running = []
         self.histories = []  # of the chapters that are over
         self.last = []  # of this one
@@ -76,12 +78,14 @@ class Clients:
         client = Client(host, history)
         arguments = [CLIENT, self.endpoints, history, f"/t{self.chapter}",
                      str(self.started * NUMBERS_EACH), str(self.seed), *self.workers]
+        arguments += [CACHED_READERS] if self.caches else []
         client.start(self.network.inside(host, arguments))
         self.last.append(history)
         return client
 
-    def begin(self):
+    def begin(self, caches: bool):
         self.chapter += 1
+        self.caches = caches
         self.last = []
         self.running = [self._start(host) for host in self.hosts]
 

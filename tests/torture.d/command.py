@@ -6,7 +6,8 @@ import os
 import shutil
 import sys
 
-from support import cell
+from support import cell, porcupine
+from members import FAILING_DISK
 import run as runs
 import zookeeper_run
 
@@ -15,7 +16,7 @@ NAMES = ("coordd", "coordctl")
 
 def missing():
     paths = [os.path.join(cell.BIN, name) for name in NAMES]
-    paths += [runs.PROBE, runs.histories.JUDGE, runs.CLIENT]
+    paths += [runs.PROBE, runs.histories.JUDGE, runs.CLIENT, FAILING_DISK]
     return [path for path in paths if not os.access(path, os.X_OK)]
 
 
@@ -98,6 +99,13 @@ def torture(options, top, prefix):
         shutil.rmtree(top)
         print(f"torture: not built: {', '.join(absent)}", file=sys.stderr)
         return runs.USAGE
+    if "porcupine" in options.judges:
+        try:
+            porcupine.judge()
+        except (RuntimeError, OSError) as why:
+            shutil.rmtree(top)
+            print(f"torture: cannot build Porcupine; `--judge coord-history` runs without it: {why}", file=sys.stderr)
+            return runs.USAGE
     print(f"torture: {options.minutes:g} minutes, seed {options.seed}, in {top}", flush=True)
     run = (zookeeper_run.Run if options.zookeeper else runs.Run)(options, top)
     keep = options.keep

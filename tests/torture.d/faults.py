@@ -360,6 +360,32 @@ def full_disk(run):
     run.progress("when there is space")
 
 
+def impaired(run, members, fault: str, gets_on: bool) -> None:
+    for member in members:
+        member.impair_disk(fault)
+    run.say(fault, f"the disks of {names(members)}")
+    run.hold(run.random.uniform(1.0, 3.0))
+    if gets_on:
+        run.progress("meanwhile")
+    for member in members:
+        member.mend_disk()
+    run.progress("when the disks work again")
+
+
+@of(OTHERS, "slow disks")
+def slow_disks(run):
+    run.count("slow disks")
+    impaired(run, run.some(run.cell.servers, run.random.choice((1, 3, 5))), "slow", gets_on=True)
+
+
+@of(OTHERS, "hanging disks", 2)
+def hanging_disks(run):
+    leader = run.cell.leader()
+    members = [leader, *run.some(run.cell.others(leader), run.random.choice((0, 0, 1, 2)))]
+    run.count("hanging disks")
+    impaired(run, members, "hang", gets_on=len(members) <= (1 if run.options.byzantine else 2))
+
+
 def step_down_to(run, member):
     if run.cell.leading() is member:
         return

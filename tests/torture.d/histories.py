@@ -1,13 +1,14 @@
-"""What the clients noted: counted here, judged by coord-history (tests/history)."""
+"""What the clients noted: counted here, judged by coord-history (tests/history) and Porcupine (tests/porcupine)."""
 
 import collections
 import os
 import subprocess
 
-from support import cell
+from support import cell, porcupine
 
 JUDGE = os.path.join(cell.TEST_BIN, "coord-history")
-ANOMALY, GAVE_UP = 10, 11  # its status
+OWN = "coord-history"  # the other judge is "porcupine"
+ANOMALY, GAVE_UP = 10, 11  # the status of either
 CALLS = {"get": "reads", "stat": "reads", "put": "writes", "create": "writes", "delete": "writes",
          "transaction": "transactions", "acquire": "acquires", "try": "acquires",
          "release": "releases", "check": "checks", "watch": "watches", "open": "sessions"}
@@ -70,10 +71,11 @@ class Counts:
                 self.calls[CALLS[op], "unknown"] += 1
 
 
-def judge(files, seconds):
-    """(status, what it said) of coord-history."""
+def judge(name, files, top, trusts_stale, seconds):
+    """Returns that judge's status and output. Porcupine saves its pictures in `top`."""
+    command = [JUDGE] if name == OWN else [porcupine.judge(), "-pictures", top, f"-trust-stale={trusts_stale}"]
     try:
-        done = cell.run(["nice", "-n", "5", JUDGE, *files], seconds)
+        done = cell.run(["nice", "-n", "5", *command, *files], seconds)
     except subprocess.TimeoutExpired:
-        return None, f"coord-history did not end within {seconds} s"
+        return None, f"{name} did not end within {seconds} s"
     return done.returncode, (done.stdout + done.stderr).strip()

@@ -72,8 +72,9 @@ def find_all(torture, root, options):
     _row(("bug", "found", "median", "worst", "by"))
     _row(("---", "---", "---", "---", "---"))
     lives = []
+    judge = ["--judge", options.judge] if options.judge else []
     for name in names:
-        tries = [Try(torture, ["--mutant", name], options.minutes or MINUTES)
+        tries = [Try(torture, ["--mutant", name, *judge], options.minutes or MINUTES)
                  for _ in range(options.tries)]
         found = [t for t in tries if t.status == ANOMALY]
         seconds = [t.seconds for t in found]

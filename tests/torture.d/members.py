@@ -14,6 +14,7 @@ BALLAST = "ballast"
 # Often enough that a run sees checkpoints, logs that are cut, and state transfers.
 OPTIONS = ("--checkpoint-slots", "4000", "--log-keep-slots", "800")
 LEADER_S = 20
+FAILING_DISK = os.path.join(cell.HELPERS, "failing-disk.so")
 
 
 class Member(cell.Server):
@@ -51,7 +52,8 @@ class Member(cell.Server):
         with open(self.log, "ab") as log:
             self.process = cell.spawn(
                 self.network.inside(self.host, [program, *verb, "--dir", self.directory, *arguments]),
-                stdin=cell.subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=cell.subprocess.DEVNULL, stdout=log, stderr=log,
+                env={**os.environ, "LD_PRELOAD": FAILING_DISK, "COORD_FAILING_DISK": self.directory + ".fault"})
 
     def kill(self):
         self.meant_to_run = False
@@ -102,6 +104,16 @@ class Member(cell.Server):
             self.expired.add(int(rest["session"]))
         elif level != "info":
             self.notices.append(line)
+
+    # ---- a disk that is slow, or hangs ----
+
+    def impair_disk(self, fault: str) -> None:
+        """tests/support/failing_disk.c names the faults."""
+        with open(self.directory + ".fault", "w", encoding="ascii") as file:
+            file.write(fault)
+
+    def mend_disk(self) -> None:
+        os.unlink(self.directory + ".fault")
 
     # ---- a disk that can be filled ----
 

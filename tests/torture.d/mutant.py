@@ -10,7 +10,7 @@ import pathlib
 import shutil
 
 PROGRAMS = {"bin": ("coordd", "coordctl", "coord-history"),
-            "tests": ("torture-client", "torture-probe", "torture-wires", "failing-connect.so")}
+            "tests": ("torture-client", "torture-probe", "torture-wires", "failing-connect.so", "failing-disk.so")}
 
 
 def _load(root):

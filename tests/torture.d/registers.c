@@ -9,8 +9,10 @@ enum {
     REGISTERS = 16,
     GUARDED = 4, /* what holders of locks write, under their sequencers */
     EPHEMERALS = 3,
+    CACHED_REGISTERS = 3, /* few, so that most reads come from the cache */
     THINK_MS_MAX = 60,
     READERS_THINK_MS_MAX = 10,
+    CACHED_THINK_MS_MAX = 30,
     /* Of a hundred calls. */
     GETS = 34,
     STATS = 6,
@@ -217,5 +219,17 @@ void readers_work(struct worker *w)
         if (worker_session(w, NULL))
             registers_glance(w);
         worker_sleep_ms(worker_below(w, READERS_THINK_MS_MAX));
+    }
+}
+
+void cached_readers_work(struct worker *w)
+{
+    char path[WORKER_PATH_BYTES];
+    coord_stat stat;
+    while (!worker_stops(w)) {
+        worker_path(w, 'r', worker_below(w, CACHED_REGISTERS), path);
+        if (worker_session(w, NULL))
+            (void)worker_read(w, path, true, COORD_CACHED, &stat);
+        worker_sleep_ms(worker_below(w, CACHED_THINK_MS_MAX));
     }
 }

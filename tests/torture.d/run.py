@@ -239,7 +239,7 @@ class Run:
 
     def torture(self):
         # Of each kind that must not be missing one at the beginning; then as it falls.
-        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk]
+        first = [faults.the_leader, faults.stop_the_leader, faults.full_disk, faults.hanging_disks]
         first += ([reboots.all_in_turn, reboots.a_disturbed_reboot] if self.options.seats
                   else [liars.two_liars, liars.a_liar_and_a_fault, liars.a_liar] if self.options.byzantine
                   else [replacements.replace_a_member])
@@ -259,7 +259,11 @@ class Run:
 
     def _chapter(self, first, deck):
         self.doing = "clients begin"
-        self.clients.begin()
+        # A new leader waits for the sessions that cache, which can hide a fault of the leases. So only every
+        # second chapter has cached reads, and a search for a known bug begins without them.
+        caches = not self.options.byzantine and self.clients.chapter % 2 == int(self.options.until_found)
+        self.clients.begin(caches)
+        self.count("chapters with cached reads", caches)
         self.say("clients", f"{len(self.client_hosts)} begin, in /t{self.clients.chapter}")
         end = min(time.monotonic() + self.options.chapter_s, self.end)
         self.hold(0.5)
@@ -270,6 +274,7 @@ class Run:
             if fault is not faults.expire_a_client:
                 self._to_a_client()
             fault(self)
+            self.count("faults")
             reboots.wait_seated(self)
         self.doing = "clients end"
         for _, task in self.tasks:
@@ -308,19 +313,23 @@ class Run:
     def judge_holders(self):
         self.counts["hand-offs by a witness"] = self.holders.witnessed_count()
         overlap = self.holders.overlap()
-        if overlap is not None:
+        if overlap is not None and histories.OWN in self.options.judges:
             raise Failed(ANOMALY, f"ANOMALY holders: {overlap}; see {self.holders.trace}")
 
     def judge(self, files):
         self.judge_holders()
-        began = time.monotonic()
-        status, said = histories.judge(files, JUDGE_S)
-        self.say("judged", f"{len(files)} histories in {time.monotonic() - began:.1f} s: "
-                           f"{said.splitlines()[-1] if said else 'nothing said'}")
-        if status == 0:
-            return
-        verdicts = {histories.ANOMALY: ANOMALY, histories.GAVE_UP: TOO_LITTLE}
-        raise Failed(verdicts.get(status, USAGE), f"coord-history, with status {status}:\n{said}")
+        complaints = {}
+        for name in self.options.judges:
+            began = time.monotonic()
+            status, said = histories.judge(name, files, self.top, self.options.trust_stale, JUDGE_S)
+            self.say("judged", f"{len(files)} histories by {name} in {time.monotonic() - began:.1f} s: "
+                               f"{said.splitlines()[-1] if said else 'nothing said'}")
+            if status != 0:
+                complaints[f"{name}, with status {status}:\n{said}"] = status
+        if complaints:
+            statuses = set(complaints.values())
+            raise Failed(ANOMALY if histories.ANOMALY in statuses else TOO_LITTLE if statuses == {histories.GAVE_UP} else USAGE,
+                         "\n".join(complaints))
 
     def judge_all_the_same(self, why):
         """Of a run that was given up: what clients were told may say more than `why`."""

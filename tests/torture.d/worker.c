@@ -182,8 +182,11 @@ static coord_error read_within(struct worker *w, const char *path, bool content,
     void *bytes = NULL;
     size_t length = 0;
     char value[HISTORY_VALUE_BYTES + 1];
+    /* A cached read promises the same order as a read under the lease. */
+    bool cached = freshness == COORD_CACHED;
     struct history_call call = {.ask = {.op = content ? HISTORY_GET : HISTORY_STAT, .path = path},
-                                .freshness = (enum history_freshness)freshness};
+                                .freshness =
+                                    cached ? HISTORY_LEASE : (enum history_freshness)freshness};
     options.freshness = freshness;
     *ret_stat = (coord_stat){.size = 0};
     worker_begins(w, &call);
@@ -191,6 +194,8 @@ static coord_error read_within(struct worker *w, const char *path, bool content,
                                                  ret_stat, &call.told.revision)
                                 : coord_stat_get_with(w->session, path, &options, ms, ret_stat,
                                                       &call.told.revision);
+    if (cached)
+        call.told.revision = 0; /* it is the revision at which the cache was filled */
     if (error == COORD_OK) {
         call.told.instance = ret_stat->instance;
         call.told.content_generation = ret_stat->content_generation;

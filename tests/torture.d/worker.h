@@ -77,6 +77,7 @@ void registers_glance(struct worker *w);
 /* The loops, each until the run stops. */
 void registers_work(struct worker *w);
 void readers_work(struct worker *w);
+void cached_readers_work(struct worker *w);
 void locks_work(struct worker *w);
 void keepers_work(struct worker *w);
 void elections_work(struct worker *w);

@@ -32,6 +32,7 @@ class Torture(unittest.TestCase):
             self.skipTest(done.stdout.splitlines()[-1])
         self.assertEqual(done.returncode, 0, done.stdout[-6000:] + done.stderr)
         self.assertEqual(done.stdout.splitlines()[-1], "torture: nothing is wrong")
+        self.assertRegex(done.stdout, r"by porcupine .* \d{3,} operations .* 0 rejected, 0 undecided")
         self.assertEqual(self.left(), [])
         return {name: int(number) for name, number in
                 re.findall(r"^  ([a-z -]+?) +(\d+)$", done.stdout, re.M)}
@@ -39,7 +40,8 @@ class Torture(unittest.TestCase):
     def test_a_short_run_in_namespaces_finds_nothing_wrong(self):
         facts = self.check(cell.sized("0.1", "0.4"))
         for name in ("kills of the leader", "cuts", "stops", "full disks", "expiries of sessions",
-                     "hand-offs of locks", "leader changes", "frames cut", "members replaced"):
+                     "hand-offs of locks", "leader changes", "frames cut", "members replaced",
+                     "hanging disks", "chapters with cached reads"):
             self.assertGreater(facts.get(name, 0), 0, name)
 
     @cell.full_only
@@ -59,6 +61,15 @@ class Torture(unittest.TestCase):
         facts = self.check("0.4", "--byzantine")
         for name in ("lies told", "times with two liars"):
             self.assertGreater(facts.get(name, 0), 0, name)
+
+    @cell.full_only
+    def test_porcupine_rejects_stale_reads(self):
+        done = self.torture("--minutes", "5", "--until-found", "--trust-stale")
+        if done.returncode == 2 and "cannot be done here" in done.stdout:
+            self.skipTest(done.stdout.splitlines()[-1])
+        self.assertEqual(done.returncode, 10, done.stdout[-6000:] + done.stderr)
+        self.assertEqual(set(re.findall(r"(?m)^ANOMALY (\w+):", done.stdout)), {"porcupine"})
+        self.assertTrue(glob.glob(os.path.join(self.top, "*/*.html")))
 
     def test_what_is_too_little_is_not_fine(self):
         done = self.torture("--minutes", "0.001", "--loopback")
