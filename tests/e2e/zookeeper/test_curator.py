@@ -2,17 +2,22 @@
 """Curator's mutex, leader latch and cache keep their sessions while leaders and relays are killed."""
 
 import os
+import pathlib
 import subprocess
 import unittest
 
-from support import cell, relays
+from support import cell, registries, relays
 
 PROGRAM = os.path.join(cell.E2E, "zookeeper/programs/Recipes.java")
 JARS = ("curator-client", "curator-framework", "curator-recipes", "guava", "zookeeper", "slf4j-api", "slf4j-nop")
 
 
-@cell.full_only
 class Curator(unittest.TestCase):
+    """The current Curator and ZooKeeper's current client, in the versions of pom.xml."""
+
+    def class_path(self):
+        return registries.class_path("zookeeper", pathlib.Path(cell.E2E, "zookeeper/pom.xml"))
+
     def check(self):
         """Returns how often each client has reconnected, at least."""
         index = len(self.java.lines())
@@ -21,13 +26,14 @@ class Curator(unittest.TestCase):
         return int(self.java.line(index, seconds=60))
 
     def test_the_recipes_survive_a_killed_leader_and_a_killed_relay(self):
+        path = self.class_path()
         own = self.enterContext(cell.Cell(3))
         three = self.enterContext(relays.serving(own, 3))
         self.java = self.enterContext(cell.Running(
-            ["java", "-XX:TieredStopAtLevel=1", "-cp", ":".join(f"/usr/share/java/{jar}.jar" for jar in JARS),
+            ["java", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", path,
              PROGRAM, relays.hosts(three)], stdin=subprocess.PIPE))
         self.check()
-        for kills in (1, 2):
+        for kills in cell.sized([1], [1, 2]):
             own.leader().kill()
             self.assertGreaterEqual(self.check(), kills)
             own.start()
@@ -35,9 +41,15 @@ class Curator(unittest.TestCase):
             relay.kill()
             reconnections = self.check()
             relay.launch()
-        self.assertGreaterEqual(reconnections, 3)
+        self.assertGreaterEqual(reconnections, kills + 1)
         self.java.process.stdin.close()
         self.assertEqual(self.java.wait(60), 0, self.java.complained())
+
+
+@cell.full_only
+class CuratorOfDebian(Curator):
+    def class_path(self):
+        return ":".join(f"/usr/share/java/{jar}.jar" for jar in JARS)
 
 
 if __name__ == "__main__":

@@ -2,10 +2,11 @@
 """ZooKeeper's own clients and those of Go, Node.js and OpenStack run on a cell unchanged."""
 
 import os
+import pathlib
 import sys
 import unittest
 
-from support import cell, jute, relays
+from support import cell, jute, registries, relays
 
 PROGRAMS = os.path.join(cell.E2E, "zookeeper/programs")
 BUILD_S = 120
@@ -74,9 +75,15 @@ class ForeignClients(unittest.TestCase):
         self.check_program("node", f"{PROGRAMS}/client.js", NODE_PATH=f"{self.built}/node_modules")
 
     def test_zkcli(self):
-        done = cell.run(["/usr/share/zookeeper/bin/zkCli.sh", "-server", self.hosts], BUILD_S, input=SHELL,
-                        cwd=self.cell.top)
-        said = (done.stdout + done.stderr).splitlines()
+        self.check_shell("/usr/share/zookeeper/bin/zkCli.sh")
+
+    def test_the_current_zkcli(self):
+        path = registries.class_path("zookeeper", pathlib.Path(cell.E2E, "zookeeper/pom.xml"))
+        self.check_shell("java", "-XX:TieredStopAtLevel=1", "-cp", path, "org.apache.zookeeper.ZooKeeperMain")
+
+    def check_shell(self, *command):
+        done = cell.run([*command, "-server", self.hosts], BUILD_S, input=SHELL, cwd=self.cell.top)
+        said = [line.partition(" zxid: ")[0] for line in (done.stdout + done.stderr).splitlines()]
         for line in ("Created /app/n-0000000000", "one", "version No is not valid : /app", ": cdrwa", "/box/brief", "2",
                      "WatchedEvent state:SyncConnected type:NodeDataChanged path:/app", "Node does not exist: /box"):
             self.assertIn(line, said)
