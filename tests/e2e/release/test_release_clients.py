@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Programs that were written for the Go, Java and JavaScript clients of an earlier release compile and pass with this tree's
-clients and gateway. All that those clients declared is still declared alike; there may be more."""
+clients and gateway. All that those clients declared is still declared alike; there may be more.
+apidiff, japicmp and the TypeScript compiler judge that."""
 
 import os
 import pathlib
@@ -10,7 +11,7 @@ import sys
 import tempfile
 import unittest
 
-from support import cell, clients, gateways, release
+from support import cell, clients, gateways, registries, release
 
 # Of the release's own scenarios. In tier all, the stage compat runs the others too.
 SCENARIOS = ("test_waiters_are_served_in_order_with_rising_tokens", "test_shared_locks_semaphores_and_transient_nodes",
@@ -19,6 +20,7 @@ SCENARIOS = ("test_waiters_are_served_in_order_with_rising_tokens", "test_shared
              "test_2_work_that_throws_releases_its_lock", "test_3_the_call_reports_the_loss_although_the_work_succeeds",
              "test_4_a_waiter_that_gives_up_leaves_the_queue", "test_7_only_the_grant_stands_for_the_lock",
              "test_an_invalid_path_or_option_is_named", "test_a_refusal_by_the_cell_ends_the_wait")
+HERE = pathlib.Path(cell.E2E, "release")
 JVM = tuple("-J" + option for option in clients.SHORT_LIVED_JVM)
 
 
@@ -36,10 +38,6 @@ class Client:
         self.old, self.new = (pathlib.Path(tree, "libcoord", self.LANGUAGE) for tree in (self.OLD.tree, cell.ROOT))
         self.examples = self.top / "docs/examples" / self.LANGUAGE
 
-    def assert_kept(self, before, now):
-        self.assertGreater(len(set(before)), 80)
-        self.assertEqual(set(before) - set(now), set())
-
     def test_its_driver_passes_its_scenarios(self):
         said = clients.succeed(sys.executable, self.top / f"tests/e2e/clients/test_{self.LANGUAGE}_client.py",
                                *(f"{self.SUITE}.{name}" for name in SCENARIOS), COORD_BIN=cell.BIN)
@@ -49,25 +47,26 @@ class Client:
 class Go(Client, unittest.TestCase):
     LANGUAGE, SUITE = "go", "Go"
 
-    @staticmethod
-    def declarations(library):
-        """Each with the struct, interface or group that it is in. Variables are without their values."""
-        block = ""
-        packages = [folder for folder in (library, library / "coordtest") if folder.exists()]
-        for line in "".join(clients.succeed("go", "doc", "-all", ".", cwd=folder) for folder in packages).splitlines():
-            text = " ".join(line.partition("//")[0].split())
-            if re.match(r"(func|type|const|var) ", line):
-                block = text if text.endswith(("{", "(")) else ""
-                yield text.partition(" = ")[0] if line.startswith("var") else text
-            elif line in ("}", ")"):
-                block = ""
-            elif block and text:
-                yield block, text.partition(" = ")[0] if block.startswith("var") else text
+    def breaks(self, library):
+        go = registries.current_go()
+        apidiff = registries.fetched("apidiff", HERE.glob("apidiff/go.*"), go, "build", "golang.org/x/exp/cmd/apidiff") / "apidiff"
+        path, said = f"{os.path.dirname(go)}:{os.environ['PATH']}", ""
+        for folder, *words in (self.old, "-w"), (library, "-incompatible"):
+            module = (folder / "go.mod").read_text().split()[1]
+            said += clients.succeed(apidiff, "-m", *words, self.top / "old.api", module, cwd=folder, seconds=400, PATH=path)
+        return [line for line in said.splitlines() if not line.startswith("Ignoring internal package")]
 
     def test_its_declarations_are_kept(self):
-        self.assert_kept(list(self.declarations(self.old)), self.declarations(self.new))
-        before, now = ((library / "go.mod").read_text().split()[:4] for library in (self.old, self.new))
-        self.assertEqual(now, before, "the module's name, and the oldest Go that builds it")
+        self.assertEqual(self.breaks(self.new), [])
+        before, now = ((library / "go.mod").read_text().split() for library in (self.old, self.new))
+        self.assertTrue(before[1] == now[1] or ".example/" in before[1], "only the placeholder may give way to another name")
+        self.assertEqual(now[2:4], before[2:4], "the oldest Go that builds it")
+
+    @cell.full_only
+    def test_a_renamed_method_is_found(self):
+        for file in shutil.copytree(self.new, self.top / "broken").rglob("*.go"):
+            file.write_text(file.read_text().replace("WithLock", "UnderLock"))
+        self.assertIn("- (*Cell).WithLock: removed", self.breaks(self.top / "broken"))
 
     def test_its_examples_compile(self):
         clients.succeed("go", "vet", "./...", cwd=self.examples)
@@ -80,22 +79,19 @@ class Java(Client, unittest.TestCase):
         clients.succeed("javac", *JVM, "--release", "17", "-cp", path, "-d", self.top / name, *sources)
         return self.top / name
 
-    @staticmethod
-    def declarations(classes):
-        """A supertype is a declaration of its own, so that there may be more."""
-        owner = None
-        for line in clients.succeed("javap", *JVM, "-protected", "-constants", *classes.glob("coord/**/*.class")).splitlines():
-            if line.endswith("{"):
-                owner, *supertypes = re.split(r" extends | implements |, ?(?=[a-z]+\.)", line.removesuffix(" {"))
-                owner = owner if owner.startswith("public ") else None
-                yield from ((owner, supertype) for supertype in ("", *supertypes) if owner)
-            elif owner and line.startswith(" "):
-                yield owner, line.strip()
+    def compare(self, old, new):
+        jars = [shutil.make_archive(str(classes), "zip", classes) for classes in (old, new)]
+        path = registries.class_path("japicmp", HERE / "japicmp.xml")
+        return clients.succeed("java", *clients.SHORT_LIVED_JVM, "-cp", f"{path}:{clients.GSON}", "japicmp.JApiCmp", "--old", jars[0],
+                               "--new", jars[1], "--error-on-binary-incompatibility", "--error-on-source-incompatibility")
 
     def test_its_declarations_are_kept_and_its_examples_compile(self):
         old, new = (self.compile(name, *library.glob("src/main/**/*.java")) for name, library in (("old", self.old), ("new", self.new)))
-        self.assert_kept(list(self.declarations(old)), self.declarations(new))
+        self.assertRegex(self.compare(old, new), r"CLASS: PUBLIC .*coord\.Cell\b")
         self.compile("examples", *self.examples.glob("*.java"), path=f"{new}:{clients.GSON}")
+        if cell.FULL:
+            (new / "coord/LockLostException.class").unlink()
+            self.assertRaisesRegex(RuntimeError, "LockLostException", self.compare, old, new)
 
 
 class JavaScript(Client, unittest.TestCase):
