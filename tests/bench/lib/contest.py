@@ -13,6 +13,7 @@ import threading
 import time
 
 import distance
+import installed
 import machine
 import prepare
 import table
@@ -72,7 +73,8 @@ def selected(rows: list[Row], options: argparse.Namespace) -> list[Row]:
             and row.ours in present and (row.beside or present & set(row.against))]
 
 
-def _prepare(services: set[str], options: argparse.Namespace, top: str) -> None:
+def _prepare(services: set[str], options: argparse.Namespace, top: str) -> dict[str, str]:
+    """Returns the versions of the peers."""
     if not options.bin:
         prepare.build(*prepare.COMPARED, *([RELAY] if RELAYED in services else []))
     options.bin, options.peers_bin = map(os.path.abspath, (options.bin or prepare.RELEASE, options.peers_bin))
@@ -85,6 +87,7 @@ def _prepare(services: set[str], options: argparse.Namespace, top: str) -> None:
     peers = {prepare.base(name) for name in services - set(CELLS)} | ({"zookeeper"} if RELAYED in services else set())
     for name in peers:
         prepare.peer(name, options.peers_bin)
+    return {name: installed.version(name) for name in sorted(peers)}
 
 
 def _end(*_: object) -> None:
@@ -97,7 +100,7 @@ def _end(*_: object) -> None:
 def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
     results = Results(last_run(options.out) if options.resume else ())
     began = results.lines[0]["run"] if results.lines else time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
-    stamp = {"run": began, "machine": machine.description()}
+    stamp: dict = {"run": began, "machine": machine.description()}
     writing = threading.Lock()
 
     def keep(line: dict) -> None:
@@ -117,7 +120,7 @@ def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
     # To build disturbs others that measure, too.
     with machine.locked(options.lock), \
             tempfile.TemporaryDirectory(prefix="coord-compare-", dir=os.path.abspath(options.top)) as top:
-        _prepare({name for row in rows for name in row.services}, options, top)
+        stamp["versions"] = _prepare({name for row in rows for name in row.services}, options, top)
         if any(WORKLOADS[row.workload].distant for row in rows):
             distance.isolate()
         try:

@@ -4,6 +4,7 @@ import glob
 import os
 import sys
 
+import installed
 from machine import run, say
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -91,6 +92,8 @@ def _is_built(name, folder):
 
 def peer(name, folder):
     _install(name)
+    say(f"installing {name}")
+    installed.version(name)
     if not _is_built(name, folder):
         say(f"building what loads {name}")
         run([BUILD, name, folder], BUILD_S)

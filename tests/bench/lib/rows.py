@@ -4,7 +4,8 @@ import dataclasses
 from typing import Any, NamedTuple
 
 from workloads import (BYZANTINE, CELLS, COLD_START, ETCD, ETCD_TLS, FAILOVER, IDLE, LEADER, OURS,
-                       OURS_TLS, PEERS, REDIS, RELAYED, RELEASE, SILENT, STOCK, TUNED, WORKLOADS, ZOOKEEPER)
+                       OURS_TLS, PEERS, REDIS, RELAYED, RELEASE, SILENT, STOCK, TUNED, WORKLOADS, ZOOKEEPER,
+                       ZOOKEEPER_TUNED)
 
 P50, RATE, CPU = "p50_us", "ops_per_s", "server_cpu_pct"
 RSS, PER_SESSION, CACHED = "server_rss_kib", "servers_bytes_per_session", "thousand_p50_us"
@@ -70,18 +71,19 @@ def _all(rows: list[Row], **changes: Any) -> list[Row]:
 
 
 def _silent(until: str, field: str, ceiling_us: int) -> list[Row]:
-    return [Row(f"leader silent, as on a dead machine, until {until}", SILENT, field, 0, 22, 10,
+    return [Row(f"leader silent, as on a dead machine, until {until}", SILENT, field, 0, 40, 10,
                 ceiling=ceiling_us, against=(ETCD, STOCK)),
-            Row(_TUNED, SILENT, field, 0, 0, 10, against=(TUNED,), beside="")]
+            Row(_ALL_TUNED, SILENT, field, 0, 0, 10, against=(TUNED, ZOOKEEPER_TUNED), beside="")]
 
 
-def _steady(rate: int, target: float, budget_s: float) -> list[Row]:
+def _steady(rate: int, target: float, budget_s: float, turns: int = 1) -> list[Row]:
     return _all([Row(f"{rate:,} writes a second over 200,000 nodes, for a minute, p99", "", P99, target, budget_s),
                  Row("... bytes that reach the disk per write, on all servers", "", DISK, 0, 0)],
-                workload=f"write-steady-{rate}", turns=1, beside="")
+                workload=f"write-steady-{rate}", turns=turns, beside="")
 
 
 _TUNED = "... against etcd with a 350 ms timeout"
+_ALL_TUNED = "... if the peers have a 350 ms timeout"
 _WRITE = "write, 1 in flight, p50", "write-latency", P50
 _WRITES = "writes, 1,000 in flight on 10 connections", "write-throughput-1000", RATE
 _WRITERS = "writes, 100 clients with 1 each", "write-throughput-100x1", RATE
@@ -119,7 +121,8 @@ COMPARISON = Table("comparison", [
     *_silent("a waiter has its lock", "waiter_p50_us", 700000),
     *_silent("a watcher has its event", "watcher_p50_us", 700000),
     _main("CPU time of five idle servers, of one core", IDLE, CPU, 1.5, 45, 6),
-    Row("... with 2,000 idle sessions on 2,000 connections", "sessions-cpu", CPU, 4.5, 60, 1),
+    Row(_ALL_TUNED, IDLE, CPU, 1, 30, 6, against=(TUNED, ZOOKEEPER_TUNED), beside=""),
+    Row("CPU time with 2,000 idle sessions on 2,000 connections", "sessions-cpu", CPU, 4.5, 60, 1),
     Row(_SESSION, "sessions-2000conns", PER_SESSION, 0.6, 45, 1),
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
@@ -135,7 +138,7 @@ USES = Table("uses", [
     Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
     Row("10 writes a second over 200,000 nodes, for a minute: bytes that reach the disk per write, on all servers",
         "write-steady-10", DISK, 0, 250, 1, beside=""),
-    *_steady(3000, 1, 188),
+    *_steady(3000, 1, 600, 3),
     *_steady(10000, 0, 188),
 ])
 

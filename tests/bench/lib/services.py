@@ -14,6 +14,7 @@ from collections.abc import Callable
 
 import distance
 import health
+import installed
 import tls
 from machine import STOP_S, await_ends, cpu_s, disk_bytes, pids_in, rss_kib, run
 from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, KEYS, OURS_TLS, RELAYED, RELEASE,
@@ -274,10 +275,11 @@ class Peer(Service):
 
     def tool(self) -> list[str]:
         """etcdctl is told only of the leader."""
-        for server in json.loads(run(["etcdctl", "--endpoints", self.endpoints, "endpoint", "status", "-w", "json"],
+        etcdctl = installed.etcd("etcdctl")
+        for server in json.loads(run([etcdctl, "--endpoints", self.endpoints, "endpoint", "status", "-w", "json"],
                                      RESUME_S)):
             if server["Status"].get("leader") == server["Status"]["header"]["member_id"]:
-                return ["etcdctl", "--endpoints", server["Endpoint"]]
+                return [etcdctl, "--endpoints", server["Endpoint"]]
         raise RuntimeError("etcd has no leader")
 
     def program(self, workload=None):

@@ -7,12 +7,13 @@ import statistics
 from intervals import Interval
 from results import Results
 from rows import CACHED, CPU, DISK, PER_SESSION, RATE, RSS, Row, Table
-from workloads import BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, REDIS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER
+from workloads import (BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, REDIS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER,
+                       ZOOKEEPER_TUNED)
 
 MEMBERS = 5
 TITLES = {OURS: "Coord", RELEASE: "last release", OURS_TLS: "Coord with TLS", BYZANTINE: "Byzantine",
           RELAYED: "through relays", ETCD: "etcd", TUNED: "etcd", ETCD_TLS: "etcd with TLS",
-          ZOOKEEPER: "ZooKeeper", STOCK: "ZooKeeper", REDIS: "Redis"}
+          ZOOKEEPER: "ZooKeeper", STOCK: "ZooKeeper", ZOOKEEPER_TUNED: "ZooKeeper", REDIS: "Redis"}
 UNITS = {RATE: (1, "/s"), CACHED: (1, " ns"), CPU: (1, " %"), RSS: (MEMBERS * 1024, " MiB"),
          PER_SESSION: (1024, " KiB"), DISK: (1000, " kB")}
 DIGITS = 3
@@ -120,7 +121,8 @@ def costs(results: Results, rows: list[Row], judged: bool) -> list[str]:
 def origin(results: Results) -> str:
     first = results.lines[0]
     loaded = [line for line in results.lines if "foreign_cores" in line]
-    text = (f"Run of {first['run']} on {first['machine']}: {len(results.lines)} turns, of which "
+    peers = ", ".join(f"{TITLES[name]} {version}" for name, version in first.get("versions", {}).items())
+    text = (f"Run of {first['run']} on {first['machine']}{peers and ', with ' + peers}: {len(results.lines)} turns, of which "
             f"{sum('error' in line for line in results.lines)} failed.")
     if loaded:
         text += (f"\nIn the median turn under load, other work used "

@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
+import installed
 import sites
 from fault_rows import CLIENTS, HEALTHY, OPERATOR, PERIOD_S, SERVERS, SYNC_MS, Cast, Row
 from machine import STOP_S, pids_in, run
@@ -58,7 +59,8 @@ class Etcd(sites.PlacedPeer):
     def elections(self) -> int:
         """Each election begins a term."""
         self.leader()
-        servers = json.loads(self.at(1, ["etcdctl", "--endpoints", self.endpoints, "endpoint", "status", "-w", "json"]))
+        servers = json.loads(self.at(1, [installed.etcd("etcdctl"), "--endpoints", self.endpoints,
+                                         "endpoint", "status", "-w", "json"]))
         return max(server["Status"]["raftTerm"] for server in servers)
 
 

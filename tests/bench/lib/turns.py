@@ -12,7 +12,7 @@ from machine import Foreign, pids_in, say, set_niceness
 from results import Results
 from rows import Entry, Row
 from services import MEMBERS, service
-from workloads import CELLS, FRESH, IDLE, LOADED, OWN, RESTED, WORKLOADS, ZOOKEEPER, Workload
+from workloads import CELLS, FRESH, IDLE, LOADED, OWN, RESTED, WORKLOADS, ZOOKEEPER, ZOOKEEPER_TUNED, Workload
 
 FAILURES = (RuntimeError, OSError, ValueError, subprocess.SubprocessError)
 WARMUP_S = 0.5
@@ -56,9 +56,9 @@ class Turns:
                 self.standing[name].stop()
                 del self.standing[name]
 
-    def _warm_jvms(self) -> None:
+    def _warm_jvms(self, name: str) -> None:
         """A JVM compiles again when it meets a new kind of request, so it meets all of them."""
-        jvms = self.standing[ZOOKEEPER]
+        jvms = self.standing[name]
         entries = [entry for row in self.rows if WORKLOADS[row.workload].servers == LOADED
                    and ZOOKEEPER in row.against for entry in row.entries(ZOOKEEPER)]
         until = time.monotonic() + self.options.jvm_warmup
@@ -78,8 +78,8 @@ class Turns:
             self.standing[name].start()
             if self._kind.servers != FRESH:
                 self._renice(name)
-                if name == ZOOKEEPER and self._kind.servers != OWN:
-                    self._warm_jvms()
+                if name in (ZOOKEEPER, ZOOKEEPER_TUNED) and self._kind.servers != OWN:
+                    self._warm_jvms(name)
                 self.standing[name].warm_up(WARMUP_S)
         elif self.standing[name].paused:
             self.standing[name].resume()

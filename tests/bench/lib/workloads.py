@@ -7,6 +7,7 @@ OURS_TLS, BYZANTINE, RELAYED = "coord-tls", "coord-byzantine", "coord-relays"
 CELLS = (OURS, OURS_TLS, RELEASE, BYZANTINE, RELAYED)  # in the order of their ports
 ETCD, TUNED, ETCD_TLS = "etcd", "etcd-tuned", "etcd-tls"
 ZOOKEEPER, STOCK = "zookeeper", "zookeeper-stock"  # only the second misses a stopped leader
+ZOOKEEPER_TUNED = "zookeeper-tuned"  # like TUNED, it misses its leader after 350 ms
 REDIS = "redis"
 PEERS = (ETCD, ZOOKEEPER)
 

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"time"
 
-	"go.etcd.io/etcd/clientv3/concurrency"
+	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
 const (

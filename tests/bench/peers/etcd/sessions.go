@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 const sessionsSettle = 5 * time.Second // each has been kept alive once
