@@ -17,7 +17,7 @@ jobs:
       options: --init --privileged  # the tests make namespaces and mount small file systems
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0  # the tests build earlier releases from the history
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -20,7 +20,7 @@ jobs:
       seed: ${{ steps.plan.outputs.seed }}
       stages: ${{ steps.plan.outputs.stages }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - id: plan
         run: tests/nightly plan "$SEED" >>"$GITHUB_OUTPUT"
         env:
@@ -37,21 +37,23 @@ jobs:
         stage: ${{ fromJSON(needs.plan.outputs.stages) }}
     container:
       image: debian:12
-      options: --init --privileged  # the tests make namespaces and mount small file systems
+      # The tests make namespaces and mount small file systems. Their systemd machines are overlays, which cannot lie
+      # on the container's own overlay, so /tmp is a volume.
+      options: --init --privileged --volume /tmp
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 250M  # all jobs together must fit into the repository's 10 GB
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0  # the tests build earlier releases from the history
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ matrix.stage }}-at-${{ github.sha }}
@@ -60,7 +62,7 @@ jobs:
         env:
           SEED: ${{ needs.plan.outputs.seed }}
           STAGE: ${{ matrix.stage }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: logs-${{ matrix.stage }}
@@ -72,8 +74,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: logs-*
           merge-multiple: true

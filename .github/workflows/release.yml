@@ -9,16 +9,21 @@ permissions:
 
 jobs:
   build:
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        include:
+          - {processor: x86_64, runner: ubuntu-24.04}
+          - {processor: aarch64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
-      image: debian:12  # the oldest supported system, so that the wheels run on the later ones
+      image: debian:12  # the oldest supported system, so that its packages run on the later ones
       options: --init --privileged  # the Debian packages are installed in a root of their own
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git python3
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2  # installs Helm later
+      - uses: mamba-org/setup-micromamba@v3  # installs Helm later
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -26,9 +31,9 @@ jobs:
         env:
           DEBFULLNAME: ${{ vars.DEBFULLNAME }}
           DEBEMAIL: ${{ vars.DEBEMAIL }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
-          name: release
+          name: ${{ matrix.processor }}
           path: build/dist
           if-no-files-found: error
 
@@ -39,11 +44,10 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v7
         with:
-          name: release
           path: build/dist
-      - run: tools/release/attach "$GITHUB_REF_NAME" build/dist
+      - run: tools/release/attach "$GITHUB_REF_NAME" build/dist/x86_64 build/dist/aarch64
         env:
           GH_TOKEN: ${{ github.token }}

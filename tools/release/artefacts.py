@@ -4,12 +4,16 @@ import dataclasses
 import hashlib
 import os
 import pathlib
+import platform
+import re
 import shutil
 import tarfile
 from collections.abc import Iterable
 
 import versions
 from steps import one, run
+
+GLIBC_MINOR_MAX = 34  # RHEL 9 and Amazon Linux 2023
 
 
 @dataclasses.dataclass(frozen=True)
@@ -18,6 +22,10 @@ class Release:
     seconds: int  # the time of the files in its archives
     work: pathlib.Path  # outside the checkout
     helm: str
+
+    @property
+    def image(self) -> pathlib.Path:
+        return self.files / f"coord-image-{self.version}-linux-{platform.machine()}.oci.tar"
 
     @property
     def files(self) -> pathlib.Path:
@@ -47,6 +55,11 @@ def _archive(release: Release, name: str, folder: pathlib.Path, paths: Iterable[
     return path.with_suffix(".tar.gz")
 
 
+def _check_glibc(name: str, minor: re.Match[str] | None) -> None:
+    if not minor or int(minor[1]) > GLIBC_MINOR_MAX:
+        raise versions.Refused(f"{name} does not run with glibc 2.{GLIBC_MINOR_MAX}; `objdump -T` shows the versions that a program needs")
+
+
 def source(release: Release, paths: Iterable[str]) -> None:
     run("tar", "-xf", _archive(release, release.source.name, versions.ROOT, paths), cwd=release.work)
 
@@ -63,6 +76,18 @@ def debian(release: Release) -> None:
 
 def wheels(release: Release) -> None:
     run(release.source / "tools/wheel/build", "--build", release.build, release.files)
+    for wheel in release.files.glob("*.whl"):
+        _check_glibc(wheel.name, re.search(r"manylinux_2_(\d+)", wheel.name))
+
+
+def archive(release: Release) -> None:
+    run(release.source / "tools/archive/build", "--build", release.build, release.files, SOURCE_DATE_EPOCH=release.seconds)
+    path = one(release.files, "coord-[0-9]*-linux-*.tar.gz")
+    _check_glibc(path.name, re.search(r"glibc 2\.(\d+)", run("tar", "-xOf", path, "--wildcards", "*/README")))
+
+
+def image(release: Release) -> None:
+    run(release.source / "tools/container/build", "--build", release.build, "--archive", release.image)
 
 
 def npm(release: Release) -> None:

@@ -4,10 +4,12 @@ Each trial has a cell of its own on loopback. Its servers come from the wheel, u
 
 import contextlib
 import html
+import json
 import os
 import pathlib
 import platform
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -90,6 +92,35 @@ def wheels(release: Release, folder: pathlib.Path) -> None:
         _expect(GRANTED, folder, programs / "coordctl", *LOCK, **clients)
 
 
+def archive(release: Release, folder: pathlib.Path) -> None:
+    (programs := folder / "with a space").mkdir()
+    run("tar", "--strip-components=1", "-xf", one(release.files, "coord-[0-9]*-linux-*.tar.gz"), cwd=programs)
+    with _cell(folder, programs) as clients:
+        _expect(GRANTED, folder, programs / "coordctl", *LOCK, **clients)
+
+
+def image(release: Release, folder: pathlib.Path) -> None:
+    """No container runtime is at hand. The default command runs on the image's files, in a network and with processes of its own."""
+    def blob(descriptor: dict[str, str]) -> pathlib.Path:
+        return folder / "blobs" / descriptor["digest"].replace(":", "/")
+
+    run("tar", "-xf", release.image, cwd=folder)
+    manifest = json.loads(blob(json.loads((folder / "index.json").read_bytes())["manifests"][0]).read_bytes())
+    config, is_root = json.loads(blob(manifest["config"]).read_bytes())["config"], os.geteuid() == 0
+    for name in "root/proc", "root/dev":
+        (folder / name).mkdir(parents=True)
+    for layer in manifest["layers"]:
+        run("tar", "--numeric-owner", "-xf", blob(layer), "-C", "root", cwd=folder)
+    user = [f"--{kind}={number}" for kind, number in zip(("setuid", "setgid"), config["User"].split(":")) if is_root]
+    inside = shlex.join(["env", "-i", *config["Env"], "unshare", "--root=root", f"--wd={config['WorkingDir']}", *user])
+    script = f"""PATH=$PATH:/usr/sbin; ip link set lo up; mount --rbind /dev root/dev
+        {inside} {shlex.join(config["Cmd"])} >server.log 2>&1 &
+        timeout {READY_S} sh -c 'until grep -qsx ready server.log; do sleep 0.1; done' || cat server.log
+        {inside} coordctl lock /jobs/report -- coordctl locks"""
+    _expect("/jobs/report", folder, "unshare", *([] if is_root else ["--map-root-user"]), "--net", "--pid", "--kill-child",
+            "--mount-proc=root/proc", "sh", "-ec", script)
+
+
 def source(release: Release, folder: pathlib.Path) -> None:
     """The programs, the C library and the Go module."""
     prefix = folder / "prefix"
@@ -145,7 +176,7 @@ def chart(release: Release, folder: pathlib.Path) -> None:
     run(release.helm, "template", "coord", archive, "--set", "replicas=1,settings.wait=2s", "--output-dir", folder, cwd=folder)
     objects = {each["kind"]: each for path in folder.rglob("*.yaml") for each in yaml.safe_load_all(path.read_text("utf-8")) if each}
     container, = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"]
-    if container["image"] != f"coord:{release.version.removesuffix('-dev')}":
+    if container["image"].rpartition(":")[2] != release.version.removesuffix("-dev"):
         raise Refused(f"the chart names the image {container['image']}")
     settings = re.sub(r"[\w.-]+:7400\b", f"127.0.0.1:{port}", objects["ConfigMap"]["data"]["coordd.conf"])
     (folder / "coordd.conf").write_text(re.sub(r"[\w.-]+:7480\b", f"127.0.0.1:{port + 1}", settings), "utf-8")

@@ -25,11 +25,13 @@ PLACES = (
     ("libcoord/js/package.json", r'^  "version": "', "number"),
     ("tools/container/chart/Chart.yaml", r"^version: ", "number"),
     ("tools/container/chart/Chart.yaml", r'^appVersion: "', "number"),
-    (MANIFEST, r'image: "coord:', "number"),
+    (MANIFEST, r'image: "[^"]+:', "number"),
     ("docs/operate/kubernetes.md", r"registry\.example/coord:", "number"),
+    ("docs/reference/clients.md", r"coord-image-", "number"),
+    ("docs/reference/clients.md", r":7470 coord:", "number"),
     ("docs/use/java.md", r"target/coord-client-", "number"),
     ("docs/use/java.md", r"<artifactId>coord-client</artifactId>\s*<version>", "number"),
-    ("docs/use/other-languages.md", r"image: coord:", "number"),
+    ("docs/use/other-languages.md", r"image: \S+:", "number"),
     ("tests/compat/differences.toml", rf'^file = "docs/use/java\.md"\nold = "{NUMBER}"\nnew = "', "number"),
 )
 PATTERNS = {"number": NUMBER, "whole": rf"{NUMBER}(?:-dev)?", "suffix": r"(?:-dev)?", "major": r"\d+", "minor": r"\d+", "patch": r"\d+"}

@@ -1,4 +1,4 @@
-"""Packs the wheels `coord` and `coord-server` from a build folder.
+"""Packs the wheels `coord` and `coord-programs` from a build folder.
 
     wheels.py DIR    copies the source and metadata of `coord` to DIR; CMake adds the extension"""
 
@@ -8,14 +8,13 @@ import pathlib
 import platform
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 import tomllib
 import zipfile
 from typing import Any
 
-import libraries
+import bundle
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -25,16 +24,13 @@ Project = dict[str, Any]  # as in pyproject.toml
 
 CLIENT: Project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 SERVER: Project = CLIENT | {
-    "name": "coord-server",
+    "name": "coord-programs",
     "description": "The server coordd and the command coordctl of the lock service Coord",
+    "requires-python": ">=3.9",  # RHEL 9 and Amazon Linux 2023 have this one
     "dependencies": [],
     "entry-points": {"console_scripts": {name: f"coord_server:{name}" for name in ("coordd", "coordctl")}}}
-SOURCES = {"coord": ROOT / "libcoord/python/coord", "coord-server": HERE / "coord_server"}
+SOURCES = {"coord": ROOT / "libcoord/python/coord", "coord-programs": HERE / "coord_server"}
 SERVER_PROGRAMS = ("coordd", "coordctl", "coord-console", "coord-gateway")
-# The programs load these on first use.
-SERVER_LOADS = ("libedit.so.2", "libmicrohttpd.so.12", "libssl.so.3")
-# One archive of each package whose code is linked in (cmake/CoordGrpc.cmake).
-SERVER_CONTAINS = ("libgrpc.a", "libabsl_base.a", "libre2.a", "libstdc++.a")
 
 
 def stem(project: Project) -> str:
@@ -45,7 +41,8 @@ def metadata(project: Project) -> str:
     return (f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {VERSION}\n"
             f"Summary: {project['description']}\nLicense: {project['license']}\n"
             f"Requires-Python: {project['requires-python']}\n"
-            + "".join(f"Requires-Dist: {name}\n" for name in project["dependencies"]))
+            + "".join(f"Requires-Dist: {name}\n" for name in project["dependencies"])
+            + f"Description-Content-Type: text/plain\n\n{project['description']}.\n")
 
 
 def _assemble(project: Project, site: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
@@ -80,27 +77,11 @@ def _zip(site: pathlib.Path, info: pathlib.Path, path: pathlib.Path) -> None:
             wheel.writestr(entry, file.read_bytes(), zipfile.ZIP_DEFLATED)
 
 
-def _pack(project: Project, python_tag: str, binaries: list[pathlib.Path], loads: tuple[str, ...],
-          contains: tuple[str, ...], out: pathlib.Path) -> pathlib.Path:
-    carried = {name: path for name in loads if (path := libraries.find(name))}
-    carried |= libraries.needed_by([*binaries, *carried.values()])
-    minor = libraries.glibc_minor([*binaries, *carried.values()])
-    tag = f"{python_tag}-{f'manylinux_2_{minor}' if minor else 'linux'}_{platform.machine()}"
-    private = list(carried) if project is CLIENT else []  # only the extension shares its process
+def _pack(project: Project, python_tag: str, binaries: list[pathlib.Path], out: pathlib.Path, **options: Any) -> pathlib.Path:
     with tempfile.TemporaryDirectory(prefix="coord-wheel-") as site:
         package, info = _assemble(project, pathlib.Path(site))
-        for binary in binaries:
-            subprocess.run(["strip", "-o", copy := package / binary.name, binary], check=True)
-            copy.write_bytes(libraries.make_private(copy.read_bytes(), private))
-        (package / "libs").mkdir()
-        for name, library in carried.items():
-            (package / "libs" / (libraries.private_name(name) if private else name)).write_bytes(
-                libraries.make_private(library.read_bytes(), private))
-        (info / "licenses").mkdir()
-        shutil.copy(ROOT / "LICENSE", info / "licenses")
-        linked = [path for name in contains if (path := libraries.find(name))]
-        for name, text in libraries.licences([*carried.values(), *linked]).items():
-            (info / "licenses" / name).write_bytes(text)
+        minor = bundle.fill(package, info / "licenses", binaries, **options)
+        tag = f"{python_tag}-{f'manylinux_2_{minor}' if minor else 'linux'}_{platform.machine()}"
         (info / "WHEEL").write_text(
             f"Wheel-Version: 1.0\nGenerator: coord\nRoot-Is-Purelib: false\nTag: {tag}\n", "utf-8")
         _zip(pathlib.Path(site), info, wheel := out / f"{stem(project)}-{tag}.whl")
@@ -110,12 +91,12 @@ def _pack(project: Project, python_tag: str, binaries: list[pathlib.Path], loads
 def pack_client(build: pathlib.Path, out: pathlib.Path) -> pathlib.Path:
     """It carries no OpenSSL: a second one in the process could bind to the symbols of Python's."""
     binaries = [build / "python/coord" / name for name in ("_native.abi3.so", "coord-witness")]
-    return _pack(CLIENT, "cp311-abi3", binaries, (), (), out)
+    return _pack(CLIENT, "cp311-abi3", binaries, out, private=True)
 
 
 def pack_server(build: pathlib.Path, out: pathlib.Path) -> pathlib.Path:
     binaries = [build / "bin" / name for name in SERVER_PROGRAMS]
-    return _pack(SERVER, "py3-none", binaries, SERVER_LOADS, SERVER_CONTAINS, out)
+    return _pack(SERVER, "py3-none", binaries, out, loads=bundle.LOADS, contains=bundle.CONTAINS)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
         with coord_cell.lock("/job"):
             ...
 
-They run `coordd` from the folder COORD_BIN, or else from the package coord-server or from PATH."""
+They run `coordd` from the folder COORD_BIN, or else from the package coord-programs or from PATH."""
 
 import contextlib
 import importlib.util
@@ -46,7 +46,7 @@ def _program(name: str) -> str:
     for folder in folders:
         if found := shutil.which(name, path=folder):
             return found
-    raise FileNotFoundError(f"{name} is neither in COORD_BIN nor in PATH; install the wheel coord-server")
+    raise FileNotFoundError(f"{name} is neither in COORD_BIN nor in PATH; install the wheel coord-programs")
 
 
 def _state_and_parent(folder: str) -> tuple[str, int]:

@@ -8,7 +8,7 @@ import shutil
 import tempfile
 import unittest.mock
 
-from support import cell, clients, examples, gateways, manual
+from support import cell, clients, examples, gateways, manual, registries
 
 VERSION = re.search(r"project\(coord VERSION (\S+)", examples.read("CMakeLists.txt"))[1]
 POM = """<project><modelVersion>4.0.0</modelVersion><groupId>a</groupId><artifactId>a</artifactId><version>1</version>
@@ -30,7 +30,7 @@ export const token: Promise<string> = new Cell().withLock("/a", (grant: Grant) =
 
 
 class Page(manual.Page):
-    """The clone is a repository with only the libraries and the examples. Nothing can be downloaded."""
+    """The clone is a repository with only the libraries and the examples. Only Maven may download."""
 
     def setUp(self):
         super().setUp()
@@ -149,12 +149,13 @@ class Java(Page):
     def test_the_jar_installs_and_the_examples_run(self):
         self.shows("Java", "java", "java/Lock.java")
         self.shows("Lead", "java", "java/Lead.java")
-        repository = self.top / "maven"
-        clients.succeed("cp", "--recursive", "--symbolic-link", "--dereference", "/usr/share/maven-repo", repository)
+        repository = registries.CACHE / "maven"  # so that the jar stays out of the developer's own
+        group = repository / re.findall("<groupId>(.*)<", self.documented("Install", "xml"))[0].replace(".", "/")
+        shutil.rmtree(group / "coord-client", ignore_errors=True)
         self.program("mvn", f"MAVEN_OPTS='{' '.join(clients.SHORT_LIVED_JVM)}' exec {shutil.which('mvn')} "
-                            f'--offline --batch-mode -Dmaven.repo.local={repository} "$@"')
+                            f'--batch-mode -Dmaven.repo.local={repository} "$@"')
         self.assertIn("alone, with the fencing token", self.follow("Install"))
-        jar = repository / f"coord/coord-client/{VERSION}/coord-client-{VERSION}"
+        jar = group / f"coord-client/{VERSION}/coord-client-{VERSION}"
         self.assertIn("coord/Cell.html", clients.succeed("jar", "--list", "--file", f"{jar}-javadoc.jar"))
         (self.folder / "pom.xml").write_text(POM % self.documented("Install", "xml"))
         shutil.copytree(self.clone / "docs/examples/java", self.folder / "src/main/java")

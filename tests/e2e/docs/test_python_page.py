@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """Installs the Python package as docs/use/python.md says, and runs the page's programs."""
 
+import json
 import os
+import pathlib
 import platform
 import re
 import shutil
@@ -9,11 +11,15 @@ import sys
 import tarfile
 import unittest
 import urllib.request
+import zipfile
 
-from support import cell, manual, package
+from support import cell, manual, package, registries
 
 PAGE = "use/python.md"
 PROGRAMS = [block for block in manual.blocks(PAGE) if block.language == "python"]
+CHECKERS = pathlib.Path(cell.E2E, "docs/wheel-checkers.txt")
+# coordctl loads libedit on first use, so auditwheel cannot see that its libraries are found in the wheel.
+OF_LIBEDIT = {"libbsd.so.0", "libmd.so.0", "libtinfo.so.6"}
 PACK = [cell.ROOT + "/tools/wheel/build", "--build", os.path.dirname(cell.BIN)]
 
 
@@ -56,21 +62,25 @@ class Python(manual.Page):
             with local.open(console.line(), timeout=cell.deadline(30)) as page:
                 self.assertIn(b"<title>", page.read())
 
+    def passes_the_checkers(self, *wheels):
+        site = str(registries.python_site("wheel-checkers", CHECKERS))
+        self.assertEqual(self.succeeds(sys.executable, "-m", "twine", "check", "--strict", *wheels, PYTHONPATH=site).count("PASSED"), 2)
+        for wheel in wheels:
+            audit = json.loads(self.succeeds(sys.executable, "-m", "auditwheel", "show", "--json", wheel, PYTHONPATH=site))
+            self.assertEqual(audit["sym_tag"], wheel.stem.rpartition("-")[2])
+            with zipfile.ZipFile(wheel) as files:
+                self.assertLessEqual(set(audit["external_libs"]), OF_LIBEDIT & set(map(os.path.basename, files.namelist())))
+
     def test_the_wheels_install_and_carry_their_libraries(self):
         self.names = {"/path/to/clone/tools/wheel/build": " ".join(cell.sized(PACK, PACK[:1]))}
-        if not cell.FULL:  # the environment borrows the system's pip
-            self.names |= {"venv --": "venv --without-pip --", "venv/bin/pip": "venv/bin/python -m pip"}
         self.succeeds("bash", "-ec", self._real(self.documented("Install", "sh"), ""),
-                      PIP_NO_INDEX="1", PIP_DISABLE_PIP_VERSION_CHECK="1")
+                      PIP_CONSTRAINT=str(CHECKERS), PIP_DISABLE_PIP_VERSION_CHECK="1")
         self.works_installed()
         self.runs_coordctl(str(self.folder / "venv/bin/coordctl"))
         site, = self.folder.glob("venv/lib/*/site-packages")
-        said = self.succeeds("ldd", *(str(site / name) for name in (
-            "coord/_native.abi3.so", "coord/coord-witness", "coord_server/coordd", "coord_server/coordctl",
-            "coord_server/coord-console", "coord_server/coord-gateway")))
-        self.assertLessEqual(set(re.findall(rf"(\S+) => (?!{site})", said)), {"libc.so.6", "libm.so.6"})
-        for name in "coord", "coord_server":
-            licences, = site.glob(name + "-*/licenses")
+        self.passes_the_checkers(*self.folder.glob("dist/*.whl"))
+        for project, name in ("coord", "coord"), ("coord_programs", "coord_server"):
+            licences, = site.glob(project + "-*/licenses")
             self.assertIn("Apache", (licences / "LICENSE").read_text())
             for library in os.listdir(site / name / "libs"):
                 terms, = re.findall(rf"^...{re.escape(library[3:])}: (\S+);", (licences / "SOURCES").read_text(), re.M)

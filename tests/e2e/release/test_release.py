@@ -364,9 +364,8 @@ class UpgradeFrom02(Upgrade, AsBefore):
     OLD = release.V0_2
 
 
-class SecuredUpgradeFrom02(Upgrade, AsBefore):
+class SecuredUpgrade(Upgrade):
     """With TLS, access lists, quotas and kept locks, which both programs must apply alike."""
-    OLD = release.V0_2
 
     def found(self):
         own = secure.Secured(3, self.OLD.coordd)
@@ -402,27 +401,32 @@ class SecuredUpgradeFrom02(Upgrade, AsBefore):
         ctl(0, "lock", "--renew", self.freeze)
 
 
-@cell.full_only  # the long tier has the oldest and the newest release with TLS
-class SecuredUpgradeFrom03(SecuredUpgradeFrom02):
+@cell.full_only  # the long tier upgrades the first and the last release
+class SecuredUpgradeFrom02(SecuredUpgrade, AsBefore):
+    OLD = release.V0_2
+
+
+@cell.full_only
+class SecuredUpgradeFrom03(SecuredUpgrade, AsBefore):
     OLD = release.V0_3
 
 
 @cell.full_only
-class SecuredUpgradeFrom04(SecuredUpgradeFrom02):
+class SecuredUpgradeFrom04(SecuredUpgrade, AsBefore):
     OLD = release.V0_4
 
 
 @cell.full_only  # 0.7 has the same feature level
-class SecuredUpgradeFrom05(SecuredUpgradeFrom02):
+class SecuredUpgradeFrom05(SecuredUpgrade, AsBefore):
     OLD = release.V0_5
 
 
 @cell.full_only
-class SecuredUpgradeFrom06(SecuredUpgradeFrom02):
+class SecuredUpgradeFrom06(SecuredUpgrade, AsBefore):
     OLD = release.V0_6
 
 
-class SecuredUpgradeFrom07(SecuredUpgradeFrom02):
+class SecuredUpgradeFrom07(SecuredUpgrade, AsBefore):
     OLD = release.V0_7
 
 
