@@ -98,6 +98,14 @@ class CommandLine(Page):
                      "created /shop/order-00", "├── sold  (9 bytes, "):
             self.assertIn(line, printed)
 
+    def test_a_counter(self):
+        script = self.documented("A counter", "sh")
+        self.assertEqual(sorted(self._script(f"for i in 1 2 3; do ({script}) & done; wait").split()), ["1", "2", "3"])
+
+    def test_a_barrier(self):
+        script = self.documented("A barrier", "sh") + "coordctl ls /batch-7/arrived | wc -l"
+        self.assertEqual(self._script(f"for name in a b c; do ({script}) & done; wait").split(), ["3"] * 3)
+
     def test_the_interactive_shell(self):
         """Types each line when the output of the one before is there."""
         self.put({"/app/port": "80"})

@@ -43,11 +43,11 @@ class Archive(unittest.TestCase):
         return self.enterContext(cell.Running(self.command("exec " + script)))
 
     @staticmethod
-    def documented(page, heading):
+    def documented(heading, page):
         return manual.blocks(page, heading)[0].text.strip()
 
     def unpack(self):
-        self.assertRegex(self.sh(self.documented("operate/packages.md", "The archive")), r"^coordd \d")
+        self.assertRegex(self.sh(self.documented("The archive", "operate/packages.md")), r"^coordd \d")
         self.settings["PATH"] = f"{self.settings['HOME']}/coord:{self.settings['PATH']}"
 
     def test_it_needs_only_glibc_2_34_and_has_the_licence_of_each_library(self):
@@ -70,7 +70,7 @@ class Archive(unittest.TestCase):
         for seat in 1, 2, 3:
             self.sh(f"mkdir machine-{seat}; cp -r prod/member-{seat} machine-{seat}/member-1")
             self.enterContext(cell.Running(self.command(
-                f"cd machine-{seat}; exec {self.documented('operate/setup.md', 'Without the packages')} "
+                f"cd machine-{seat}; exec {self.documented('Without the packages', 'operate/setup.md')} "
                 f"--listen {addresses[seat - 1]} --metrics-listen {addresses[seat + 2]}")))
         self.settings |= {"COORD_ENDPOINTS": ",".join(addresses[:3]), "COORD_TLS": "prod/admin"}
         self.sh(f"coordctl --endpoints {addresses[0]} --tls-dir prod/member-1 found --no-wait --deadline 2m")
