@@ -12,6 +12,7 @@ type node struct {
 	value                string
 	generation, instance uint64
 	newest               uint64 // the highest generation that the path has had
+	revision             uint64 // the highest revision of the cell that an answer about the path has shown
 }
 
 // A nodeOp is what one call does to one path. A transaction's check comes before its write.
@@ -31,7 +32,7 @@ func mayDiffer(have, want uint64) bool {
 }
 
 func (n node) deleted() node {
-	return node{newest: n.newest}
+	return node{newest: n.newest, revision: n.revision}
 }
 
 // read returns the state with what the answer has shown of it.
@@ -59,7 +60,7 @@ func (n node) apply(r request, revision uint64) (node, bool) {
 	case "delete":
 		return n.deleted(), true
 	}
-	if revision != 0 && revision <= n.newest {
+	if revision != 0 && (revision <= n.newest || revision <= n.revision) {
 		return n, false
 	}
 	if !n.exists {
@@ -86,7 +87,17 @@ func (n node) mayRefuse(r request, status string) bool {
 	}
 }
 
+// step also requires that the cell's revision does not fall. An answer without one has 0.
 func (n node) step(op nodeOp) (node, bool) {
+	revision := op.results.number("revision")
+	after, ok := n.answer(op, revision)
+	if revision != 0 {
+		after.revision, ok = revision, ok && revision >= n.revision
+	}
+	return after, ok
+}
+
+func (n node) answer(op nodeOp, revision uint64) (node, bool) {
 	if op.outcome() == refused {
 		return n, n.mayRefuse(op.steps[0], op.status)
 	}
@@ -96,7 +107,7 @@ func (n node) step(op nodeOp) (node, bool) {
 	after := n
 	for _, r := range op.steps {
 		var ok bool
-		if after, ok = after.apply(r, op.results.number("revision")); !ok {
+		if after, ok = after.apply(r, revision); !ok {
 			return n, op.outcome() == unknown
 		}
 	}
