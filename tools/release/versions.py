@@ -27,6 +27,7 @@ PLACES = (
     ("tools/container/chart/Chart.yaml", r'^appVersion: "', "number"),
     (MANIFEST, r'image: "[^"]+:', "number"),
     ("docs/operate/kubernetes.md", r"registry\.example/coord:", "number"),
+    ("docs/operate/packages.md", r"^name=coord-", "number"),
     ("docs/reference/clients.md", r"coord-image-", "number"),
     ("docs/reference/clients.md", r":7470 coord:", "number"),
     ("docs/use/java.md", r"target/coord-client-", "number"),

@@ -69,7 +69,7 @@ class Python(manual.Page):
             audit = json.loads(self.succeeds(sys.executable, "-m", "auditwheel", "show", "--json", wheel, PYTHONPATH=site))
             self.assertEqual(audit["sym_tag"], wheel.stem.rpartition("-")[2])
             with zipfile.ZipFile(wheel) as files:
-                self.assertLessEqual(set(audit["external_libs"]), OF_LIBEDIT & set(map(os.path.basename, files.namelist())))
+                self.assertLessEqual(set(audit["external_libs"]), OF_LIBEDIT & {name.rpartition("/")[2] for name in files.namelist()})
 
     def test_the_wheels_install_and_carry_their_libraries(self):
         self.names = {"/path/to/clone/tools/wheel/build": " ".join(cell.sized(PACK, PACK[:1]))}

@@ -47,12 +47,16 @@ class Archive(unittest.TestCase):
         return manual.blocks(page, heading)[0].text.strip()
 
     def unpack(self):
-        self.assertRegex(self.sh(self.documented("The archive", "operate/packages.md")), r"^coordd \d")
+        """Returns the folder of the programs, which is then also ~/coord."""
+        script = self.documented("The archive", "operate/packages.md")
+        if "-dev-" in packed().name:
+            script = script.replace("-linux-", "-dev-linux-")
+        self.assertRegex(self.sh(script + '\nln -s "$name" coord'), r"^coordd \d")
         self.settings["PATH"] = f"{self.settings['HOME']}/coord:{self.settings['PATH']}"
+        return (self.home / "coord").resolve()
 
     def test_it_needs_only_glibc_2_34_and_has_the_licence_of_each_library(self):
-        self.unpack()
-        folder = self.home / "coord"
+        folder = self.unpack()
         programs = list(folder.glob("coord*"))
         self.assertEqual(len(programs), 6)
         self.assertLessEqual(int(re.findall(r"glibc 2\.(\d+)", (folder / "README").read_text())[0]), 34)

@@ -4,10 +4,11 @@
 The parts of the release command that the addresses concern must then pass."""
 
 import hashlib
+import os
 import pathlib
 import shutil
 import sys
-import unittest
+import unittest.mock
 import zipfile
 from xml.etree import ElementTree
 
@@ -52,19 +53,19 @@ class Publishing(manual.Page):
         clients.succeed("tools/release/version", "98.0.0-dev", cwd=copy)
 
     def check_the_bundle(self, files):
-        keys = {"GNUPGHOME": str(self.folder)}
-        self.addCleanup(clients.succeed, "gpgconf", "--kill", "all", **keys)
-        clients.succeed("gpg", "--batch", "--passphrase", "", "--quick-generate-key", "coord@owner.example", "ed25519", **keys)
-        clients.succeed("bash", "-euo", "pipefail", "-c", self.documented("Each release", "sh"), cwd=files, group="example.owner", **keys)
+        self.enterContext(unittest.mock.patch.dict(os.environ, GNUPGHOME=str(self.folder)))
+        self.addCleanup(clients.succeed, "gpgconf", "--kill", "all")
+        clients.succeed("gpg", "--batch", "--passphrase", "", "--quick-generate-key", "coord@owner.example", "ed25519")
+        clients.succeed("bash", "-euo", "pipefail", "-c", self.documented("Each release", "sh"), cwd=files, group="example.owner")
         with zipfile.ZipFile(files / "maven-bundle.zip") as bundle:
             bundle.extractall(self.folder / "bundle")
         folder, = self.folder.glob("bundle/example/owner/coord-client/*")
         for suffix in ".pom", ".jar", "-sources.jar", "-javadoc.jar":
             file = folder / f"coord-client-{folder.name}{suffix}"
-            clients.succeed("gpg", "--verify", f"{file}.asc", file, **keys)
+            clients.succeed("gpg", "--verify", f"{file}.asc", file)
             for kind in "md5", "sha1":
                 self.assertEqual(pathlib.Path(f"{file}.{kind}").read_text().strip(), hashlib.new(kind, file.read_bytes()).hexdigest())
-        pom = {part.tag.partition("}")[2]: part.text for part in ElementTree.parse(*folder.glob("*.pom")).getroot()}
+        pom = {part.tag.partition("}")[2]: part.text for part in ElementTree.parse(next(folder.glob("*.pom"))).getroot()}
         self.assertLessEqual({"name", "description", "url", "licenses", "developers", "scm"}, set(pom))
         self.assertEqual(pom["groupId"], "example.owner")
 
