@@ -99,6 +99,10 @@ def torture(options, top, prefix):
         shutil.rmtree(top)
         print(f"torture: not built: {', '.join(absent)}", file=sys.stderr)
         return runs.USAGE
+    if options.fault and options.fault not in runs.faults.BY_TITLE:
+        shutil.rmtree(top)
+        print(f"torture: --fault: one of {', '.join(runs.faults.BY_TITLE)}", file=sys.stderr)
+        return runs.USAGE
     if "porcupine" in options.judges:
         try:
             porcupine.judge()

@@ -7,6 +7,7 @@ gets on, where it should, mends it, and looks whether all gets on again.
 import itertools
 
 KILLS, CUTS, OTHERS, CLIENTS = [], [], [], []
+BY_TITLE = {}
 FAT_BYTES = 24 << 20
 FAT_S = 5
 HOLDERS_IN_A_ROW = 5
@@ -17,6 +18,8 @@ def of(kind, name, weight=1):
     def note(function):
         function.title = name
         kind.extend([function] * weight)
+        if kind is not CLIENTS:
+            BY_TITLE[name] = function
         return function
     return note
 

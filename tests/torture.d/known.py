@@ -15,6 +15,9 @@ import mutant
 # Of tests/mutants.d those that torture must find by itself, as an anomaly.
 BUGS = ("belief-from-receipt", "keepalive-without-lease", "lease-from-receipt", "quorum-of-two",
         "read-without-lease", "timers-not-restarted")
+# A control of one judge should not depend on the luck of the schedule, so it plays only the fault that shows the bug.
+SHOWN_BY = {"belief-from-receipt": "clients that hear late", "keepalive-without-lease": "old leader", "lease-from-receipt": "old leader",
+            "quorum-of-two": "leader and another", "read-without-lease": "old leader"}
 MINUTES = 6  # for each, if nothing else is said
 SOUND_MINUTES = 0.7
 BUILD_S = 1800
@@ -72,8 +75,8 @@ def find_all(torture, root, options):
     _row(("bug", "found", "median", "worst", "by"))
     _row(("---", "---", "---", "---", "---"))
     lives = []
-    judge = ["--judge", options.judge] if options.judge else []
     for name in names:
+        judge = ["--judge", options.judge, "--fault", SHOWN_BY.get(name, "")] if options.judge else []
         tries = [Try(torture, ["--mutant", name, *judge], options.minutes or MINUTES)
                  for _ in range(options.tries)]
         found = [t for t in tries if t.status == ANOMALY]

@@ -217,6 +217,8 @@ class Run:
         return share * self.options.needed * MARGIN - self.counts[what]
 
     def _next(self, deck):
+        if self.options.fault:
+            return faults.BY_TITLE[self.options.fault]
         kills = self._needed("kills of the leader")
         cuts = self._needed("cuts") if self.network.can_cut else 0
         if max(kills, cuts) > 0:
@@ -249,6 +251,7 @@ class Run:
             first += [faults.the_leader_from_the_members, faults.a_silent_machine]
         first += [] if self.options.byzantine else [faults.kill_holders]
         first += [faults.expire_a_client]
+        first = [] if self.options.fault else first
         deck = []
         self.began = time.monotonic()
         self.end = self.began + self.options.minutes * 60
@@ -261,7 +264,7 @@ class Run:
         self.doing = "clients begin"
         # A new leader waits for the sessions that cache, which can hide a fault of the leases. So only every
         # second chapter has cached reads, and a search for a known bug begins without them.
-        caches = not self.options.byzantine and self.clients.chapter % 2 == int(self.options.until_found)
+        caches = not (self.options.byzantine or self.options.fault) and self.clients.chapter % 2 == int(self.options.until_found)
         self.clients.begin(caches)
         self.count("chapters with cached reads", caches)
         self.say("clients", f"{len(self.client_hosts)} begin, in /t{self.clients.chapter}")

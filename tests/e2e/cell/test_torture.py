@@ -78,7 +78,7 @@ class Torture(unittest.TestCase):
         self.assertIn(f"kept: {self.top}/", done.stdout)
 
     def test_wrong_usage_is_told(self):
-        for arguments in ((), ("--minutes", "0"), ("--minutes", "x"), ("--what",),
+        for arguments in ((), ("--minutes", "0"), ("--minutes", "x"), ("--what",), ("--minutes", "1", "--fault", "none"),
                           ("--minutes", "1", "--bin", "/nowhere"),
                           ("--minutes", "1", "--mutant", "/nowhere"), ("--mutants", "nobody-knows"),
                           ("--mutants", "--loopback"), ("--mutants", "--tries", "0")):
