@@ -17,7 +17,7 @@ BUGS = ("belief-from-receipt", "keepalive-without-lease", "lease-from-receipt", 
         "read-without-lease", "timers-not-restarted")
 # A control of one judge should not depend on the luck of the schedule, so it plays only the fault that shows the bug.
 SHOWN_BY = {"belief-from-receipt": "clients that hear late", "keepalive-without-lease": "old leader", "lease-from-receipt": "old leader",
-            "quorum-of-two": "leader and another", "read-without-lease": "old leader"}
+            "quorum-of-two": "leader and another", "read-without-lease": "old leader", "timers-not-restarted": "old leader"}
 MINUTES = 6  # for each, if nothing else is said
 SOUND_MINUTES = 0.7
 BUILD_S = 1800

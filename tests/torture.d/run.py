@@ -263,8 +263,8 @@ class Run:
     def _chapter(self, first, deck):
         self.doing = "clients begin"
         # A new leader waits for the sessions that cache, which can hide a fault of the leases. So only every
-        # second chapter has cached reads, and a search for a known bug begins without them.
-        caches = not (self.options.byzantine or self.options.fault) and self.clients.chapter % 2 == int(self.options.until_found)
+        # second chapter has cached reads, and a search for a known bug has none.
+        caches = not (self.options.byzantine or self.options.until_found) and self.clients.chapter % 2 == 0
         self.clients.begin(caches)
         self.count("chapters with cached reads", caches)
         self.say("clients", f"{len(self.client_hosts)} begin, in /t{self.clients.chapter}")
