@@ -162,7 +162,7 @@ bool stall_tick(struct paxos *p)
     if (is_idle(p))
         stall_on_progress(p);
     else if (p->now_ns - stall->chosen_ns > lease_ns(p) &&
-             !another_would_do_better(p, LEADER_LONG_AGO_NS))
+             (paxos_stays_after_stall(p) || !another_would_do_better(p, LEADER_LONG_AGO_NS)))
         stall->excused_ns = p->now_ns;
     return stall_length_ns(p) > most_ns || (p->now_ns - own_disk_silent_since_ns(p) > most_ns &&
                                             another_would_do_better(p, trial_begins_ns(p)));
