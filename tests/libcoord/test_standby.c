@@ -2,10 +2,10 @@
 #include "tests/libcoord/search_time.h"
 #include "tests/support/runner.h"
 
-enum { MEMBERS = 3, LEADER = 1, TERM = 65536 + LEADER, TTL_MS = 12000, LATER_MS = 3000 };
+enum { MEMBERS_MAX = 5, LEADER = 1, TERM = 65536 + LEADER, TTL_MS = 12000, LATER_MS = 3000 };
 
 static struct client_search search;
-static struct remote remotes[1 + MEMBERS];
+static struct remote remotes[1 + MEMBERS_MAX];
 static struct route route;
 static uint32_t dials_count;
 
@@ -29,22 +29,28 @@ static void attach(uint64_t term, uint64_t sessions_count)
     route_attached(&route, &(struct route_lease){term, sessions_count});
 }
 
-static void begin(bool is_local, uint64_t sessions_count)
+static void begin_among(uint32_t members_count, uint64_t seed, bool is_local,
+                        uint64_t sessions_count)
 {
-    struct remote *members[MEMBERS];
+    struct remote *members[MEMBERS_MAX];
     search_release(&search);
-    search_init(&search, 1);
+    search_init(&search, seed);
     search.has_cell = true;
-    for (uint32_t id = 1; id <= MEMBERS; id++) {
+    for (uint32_t id = 1; id <= members_count; id++) {
         remotes[id] = (struct remote){.keeps_identity = true, .may_be_local = is_local};
         search_add(&search, members[id - 1] = &remotes[id]);
     }
-    search_set_members(&search, members, (const uint32_t[]){1, 2, 3}, MEMBERS);
+    search_set_members(&search, members, (const uint32_t[]){1, 2, 3, 4, 5}, members_count);
     route = (struct route){.kind = ROUTE_SESSION};
     dials_count = 0;
     pass_ms(1000);
     route_begin(&route, &remotes[LEADER]);
     attach(TERM, sessions_count);
+}
+
+static void begin(bool is_local, uint64_t sessions_count)
+{
+    begin_among(3, 1, is_local, sessions_count);
 }
 
 static struct remote *standby(void)
@@ -146,6 +152,24 @@ static void test_standby__it_is_preferred_to_the_former_leader(void)
     CU_ASSERT(standby_is_used());
 }
 
+/* The standby may be cut off together with the leader. The order of the endpoints must not matter.
+ */
+static void test_standby__a_lookout_that_has_just_connected_is_preferred_to_it(void)
+{
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        begin_among(MEMBERS_MAX, seed, false, 1);
+        pass_ms(LATER_MS);
+        route_look_out(&search, &route, true);
+        pass_ms(100);
+        struct remote *second = search.lookouts[1].follower, *next = &remotes[2];
+        while (next == second || next == standby())
+            next++;
+        route_end(&route);
+        route_begin(&route, next);
+        CU_ASSERT(second != NULL && route.server == second);
+    }
+}
+
 /* Many clients hear this in each election, so none of them may dial at once. */
 static void test_standby__one_without_a_leader_is_kept_until_another_has_connected(void)
 {
@@ -197,6 +221,7 @@ int main(int argc, char **argv)
         TEST(test_standby__it_is_given_up_while_descriptors_are_scarce),
         TEST(test_standby__a_session_goes_through_it_and_moves_later_in_a_larger_crowd),
         TEST(test_standby__it_is_preferred_to_the_former_leader),
+        TEST(test_standby__a_lookout_that_has_just_connected_is_preferred_to_it),
         TEST(test_standby__one_without_a_leader_is_kept_until_another_has_connected),
         TEST(test_standby__a_session_leaves_one_without_a_leader_until_it_names_the_next),
         TEST(test_standby__its_keepalives_end_when_the_session_has_moved),

@@ -76,13 +76,17 @@ bool standby_is_ready(const struct remote *r)
            (!remote_failed_lately(r) || c->ready_ns > r->failed_ns);
 }
 
-static bool has_lookout(const struct remote *r)
+/* Returns when a lookout's follower last showed that it can be reached; 0 for any other server. */
+static int64_t lookout_reached_ns(const struct remote *r)
 {
-    return r->search->lookouts[0].follower == r || r->search->lookouts[1].follower == r;
+    const struct lookout *all = r->search->lookouts;
+    bool has_lookout = all[0].follower == r || all[1].follower == r;
+    return has_lookout ? ns_max(r->heard_ns, r->connections[0].ready_ns) : 0;
 }
 
-/* A lookout's follower comes first, because it is already connected to the other members. A local
- * user is not forwarded: a server knows it by its UNIX socket, and it would become anonymous. */
+/* A lookout's follower comes first, because it is already connected to the other members. Of two,
+ * the one that was reached earlier may be cut off together with the leader. A local user is not
+ * forwarded: a server knows it by its UNIX socket, and it would become anonymous. */
 struct remote *standby_choose(const struct remote *member)
 {
     const struct client_search *s = member->search;
@@ -91,7 +95,8 @@ struct remote *standby_choose(const struct remote *member)
         return NULL;
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
         if (r != member && r->member != 0 && r->keeps_identity && !r->may_be_local &&
-            standby_is_ready(r) && (best == NULL || has_lookout(r)))
+            standby_is_ready(r) &&
+            (best == NULL || lookout_reached_ns(r) > lookout_reached_ns(best)))
             best = r;
     return best;
 }
