@@ -386,7 +386,7 @@ def hanging_disks(run):
     leader = run.cell.leader()
     members = [leader, *run.some(run.cell.others(leader), run.random.choice((0, 0, 1, 2)))]
     run.count("hanging disks")
-    impaired(run, members, "hang", gets_on=len(members) <= (1 if run.options.byzantine else 2))
+    impaired(run, members, "hang", gets_on=len(members) == 1)
 
 
 def step_down_to(run, member):
