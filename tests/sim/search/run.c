@@ -254,7 +254,8 @@ static void run(const struct simulator *self, uint64_t seed, FILE *trace, bool h
     if (f->plan.forgets && !journal_failed(&f->journal)) {
         if (often(&f->random, 50)) /* some clients still use their standby then */
             inject(f, STEP_DOWN);
-        pass_time(f, ms_to_ns(between(&f->random, 0, MODEL_TTL_MS)));
+        /* S31 is about one fault at a time, so the change of leader gets a second to end. */
+        pass_time(f, ms_to_ns(ns_max(between(&f->random, 0, MODEL_TTL_MS), 1000)));
         live_through(f, FORGET);
     }
     ret->verdict = f->journal.verdict;
