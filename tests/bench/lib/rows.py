@@ -121,7 +121,7 @@ COMPARISON = Table("comparison", [
     *_silent("a waiter has its lock", "waiter_p50_us", 700000),
     *_silent("a watcher has its event", "watcher_p50_us", 700000),
     _main("CPU time of five idle servers, of one core", IDLE, CPU, 1.5, 45, 6),
-    Row(_ALL_TUNED, IDLE, CPU, 1, 30, 6, against=(TUNED, ZOOKEEPER_TUNED), beside=""),
+    Row(_ALL_TUNED, IDLE, CPU, 1, 80, 6, against=(TUNED, ZOOKEEPER_TUNED), beside=""),
     Row("CPU time with 2,000 idle sessions on 2,000 connections", "sessions-cpu", CPU, 4.5, 60, 1),
     Row(_SESSION, "sessions-2000conns", PER_SESSION, 0.6, 45, 1),
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
