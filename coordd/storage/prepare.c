@@ -5,7 +5,6 @@
 
 #include "coordd/storage/internal.h"
 #include "coordd/storage/sqlite_header.h"
-#include "coordd/storage/wal_cache.h"
 #include "coordd/storage/wal_scan.h"
 #include "libcoord/base/check.h"
 
@@ -147,8 +146,6 @@ static enum store_result prepare_wal(struct database *d, const char *path, const
     if (rc == SQLITE_OK && report.verdict != WAL_CORRUPT)
         rc = renew(&wal, &report, wal_bytes);
     raw_close(&wal);
-    if (rc == SQLITE_OK && wal_bytes != 0)
-        wal_cache_in_pages(path, wal_bytes);
     d->wal_frames = report.committed;
     if (rc != SQLITE_OK)
         return database_judge(d, rc, "prepare the WAL");
