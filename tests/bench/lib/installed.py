@@ -13,7 +13,6 @@ sys.path.append(str(TESTS / "e2e/support"))
 import registries
 
 ETCD_MODULE = TESTS / "bench/peers/etcd"
-ZOOKEEPER_POM = TESTS / "e2e/zookeeper/pom.xml"
 # Without cgo, as etcd builds its releases.
 ETCD_BUILD = """export CGO_ENABLED=0
 "$0" build -o etcd go.etcd.io/etcd/server/v3
@@ -29,7 +28,7 @@ def etcd(program: str) -> str:
 
 @functools.cache
 def zookeeper_class_path() -> str:
-    return registries.class_path("zookeeper", ZOOKEEPER_POM)
+    return registries.zookeeper_class_path()
 
 
 @functools.cache

@@ -57,6 +57,11 @@ def class_path(name: str, pom: pathlib.Path) -> str:
     return (folder / "class-path").read_text(encoding="utf-8")
 
 
+def zookeeper_class_path() -> str:
+    """Returns the jars of the current ZooKeeper and Curator, which the tests and the benchmarks share."""
+    return class_path("zookeeper", pathlib.Path(__file__).resolve().parents[1] / "zookeeper/pom.xml")
+
+
 def current_go() -> str:
     """Returns the first Go in PATH that is new enough for today's modules. If there is none, the module proxy serves one."""
     for go in filter(None, (shutil.which("go", path=folder) for folder in os.get_exec_path())):

@@ -2,7 +2,6 @@
 """Curator's mutex, leader latch and cache keep their sessions while leaders and relays are killed."""
 
 import os
-import pathlib
 import subprocess
 import unittest
 
@@ -16,7 +15,7 @@ class Curator(unittest.TestCase):
     """The current Curator and ZooKeeper's current client, in the versions of pom.xml."""
 
     def class_path(self):
-        return registries.class_path("zookeeper", pathlib.Path(cell.E2E, "zookeeper/pom.xml"))
+        return registries.zookeeper_class_path()
 
     def check(self):
         """Returns how often each client has reconnected, at least."""

@@ -2,7 +2,6 @@
 """ZooKeeper's own clients and those of Go, Node.js and OpenStack run on a cell unchanged."""
 
 import os
-import pathlib
 import sys
 import unittest
 
@@ -78,7 +77,7 @@ class ForeignClients(unittest.TestCase):
         self.check_shell("/usr/share/zookeeper/bin/zkCli.sh")
 
     def test_the_current_zkcli(self):
-        path = registries.class_path("zookeeper", pathlib.Path(cell.E2E, "zookeeper/pom.xml"))
+        path = registries.zookeeper_class_path()
         self.check_shell("java", "-XX:TieredStopAtLevel=1", "-cp", path, "org.apache.zookeeper.ZooKeeperMain")
 
     def check_shell(self, *command):
