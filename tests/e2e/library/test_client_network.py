@@ -177,7 +177,7 @@ class ClientNetwork(unittest.TestCase):
         own = self.enterContext(cell.Cell(members=3))
         warning = "one more failure stops the cell"
         self.assertEqual(own.json("ready", "--deadline", "60s")["failures_tolerated"], 1)  # two members serve before the third has joined
-        cell.until(lambda: warning not in own.ok("status"), 10, "no warning")
+        self.assertNotIn(warning, own.ctl("status").stdout)
         own.followers()[0].kill()
         cell.until(lambda: warning in own.ctl("status").stdout, 10, warning)
         self.assertEqual(own.json("status")["failures_tolerated"], 0)
