@@ -101,6 +101,16 @@ static bool may_stay(const struct sim *s)
     return !is_majority(s, unharmed);
 }
 
+bool stall_excuses_waiting(const struct sim *s)
+{
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        const struct server *n = &s->servers[i];
+        if (n->is_sick && n->view.serving && n->disk.committing > 0)
+            return may_stay(s);
+    }
+    return false;
+}
+
 /* True if most disks have hung for so long that the leader must know it. */
 static bool must_stay(const struct sim *s)
 {

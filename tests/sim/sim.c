@@ -247,6 +247,8 @@ static void on_tick(void *object, const struct queue_item *item)
             heal(s);
         break;
     case PHASE_HEALED:
+        if (s->variant == NULL && stall_excuses_waiting(s))
+            s->phase_began_ns = s->now_ns;
         if (!s->finishing)
             let_clients_finish(s);
         else

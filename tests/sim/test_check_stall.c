@@ -1,4 +1,5 @@
 /* A leader must go if its log alone stands still, and must stay if the others' are slow too. */
+#include "coordd/paxos/stall.h"
 #include "tests/sim/bench.h"
 #include "tests/sim/check_stall.h"
 #include "tests/support/runner.h"
@@ -91,6 +92,18 @@ static void test_stall__a_leader_may_stay_after_most_disks_have_hung(void)
     CU_ASSERT_FALSE(fails(check_stall));
 }
 
+static void test_stall__waiting_is_excused_only_while_a_sick_leader_may_stay(void)
+{
+    leads(1000);
+    leader->hung_ns = follower->hung_ns = sim.now_ns;
+    CU_ASSERT_FALSE(stall_excuses_waiting(&sim));
+    leader->is_sick = true;
+    CU_ASSERT_TRUE(stall_excuses_waiting(&sim));
+    sim.now_ns += ms_to_ns(2 * STALL_STAY_MS);
+    leader->hung_ns = sim.now_ns;
+    CU_ASSERT_FALSE(stall_excuses_waiting(&sim));
+}
+
 static void test_stall__a_leader_that_leaves_soon_after_most_disks_hung_is_found(void)
 {
     for (uint32_t hung_ms = 1000; hung_ms <= 2000; hung_ms += 1000) {
@@ -122,6 +135,7 @@ int main(int argc, char **argv)
         TEST(test_stall__nor_is_one_whose_followers_are_or_just_were_no_better),
         TEST(test_stall__a_leader_that_leaves_to_slow_followers_is_found),
         TEST(test_stall__a_leader_may_stay_after_most_disks_have_hung),
+        TEST(test_stall__waiting_is_excused_only_while_a_sick_leader_may_stay),
         TEST(test_stall__a_leader_that_leaves_soon_after_most_disks_hung_is_found),
         TEST(test_stall__a_hand_over_among_slow_disks_is_found),
     };
