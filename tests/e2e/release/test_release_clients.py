@@ -85,9 +85,17 @@ class Java(Client, unittest.TestCase):
         return clients.succeed("java", *clients.SHORT_LIVED_JVM, "-cp", f"{path}:{clients.GSON}", "japicmp.JApiCmp", "--old", jars[0],
                                "--new", jars[1], "--error-on-binary-incompatibility", "--error-on-source-incompatibility")
 
+    def constants(self, classes):
+        """javac copies their values into a program, and japicmp does not compare values."""
+        said = clients.succeed("javap", *JVM, "-protected", "-constants", *classes.glob("coord/**/*.class"))
+        return {line.strip() for line in said.splitlines() if " = " in line}
+
     def test_its_declarations_are_kept_and_its_examples_compile(self):
         old, new = (self.compile(name, *library.glob("src/main/**/*.java")) for name, library in (("old", self.old), ("new", self.new)))
         self.assertRegex(self.compare(old, new), r"CLASS: PUBLIC .*coord\.Cell\b")
+        released = self.constants(old)
+        self.assertIn('public static final java.lang.String LOST = "LOST";', released)
+        self.assertEqual(released - self.constants(new), set())
         self.compile("examples", *self.examples.glob("*.java"), path=f"{new}:{clients.GSON}")
         if cell.FULL:
             (new / "coord/LockLostException.class").unlink()
