@@ -19,7 +19,7 @@ BUGS = ("belief-from-receipt", "keepalive-without-lease", "lease-from-receipt", 
 SHOWN_BY = {"belief-from-receipt": "clients that hear late", "keepalive-without-lease": "old leader", "lease-from-receipt": "old leader",
             "quorum-of-two": "leader and another", "read-without-lease": "old leader", "timers-not-restarted": "old leader"}
 MINUTES = 6  # for each, if nothing else is said
-SOUND_MINUTES = 0.7
+SOUND_MINUTES = 0.4  # so short that the opening faults, which are always played, are enough
 BUILD_S = 1800
 OK, LIVES, USAGE, ANOMALY = 0, 1, 2, 10
 
