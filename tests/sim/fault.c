@@ -106,7 +106,7 @@ static void slow_down(struct sim *s)
         return;
     journal_trace(&s->journal, "c%" PRIu32 " reads slowly", c->index);
     channel_read_slowly(s, c->channel, slow_ns);
-    s->unrest_ns = s->now_ns + slow_ns;
+    sim_note_unrest(s, slow_ns);
 }
 
 static void crash_client(struct sim *s)
@@ -337,7 +337,7 @@ static void let_down(struct sim *s, struct server *n)
 void fault_heal(struct sim *s)
 {
     s->faults_number++;
-    s->unrest_ns = ns_max(s->unrest_ns, s->now_ns);
+    sim_note_unrest(s, 0);
     journal_trace(&s->journal, "all is healed");
     if (s->swarm.wild_clocks != 0)
         calm_clocks(s);

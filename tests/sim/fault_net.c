@@ -17,7 +17,7 @@ static void for_pairs(struct sim *s, uint64_t from, uint64_t to,
 
 static void network_changed(struct sim *s, uint64_t places)
 {
-    s->unrest_ns = s->now_ns;
+    sim_note_unrest(s, 0);
     link_review_all(s);
     for (uint32_t i = 0; i < s->swarm.hosts; i++)
         if ((places >> net_host_place(i) & 1) != 0)
@@ -30,7 +30,7 @@ static void on_mend(void *object, const struct queue_item *item)
     struct sim *s = object;
     if (s->net.calm)
         return;
-    s->unrest_ns = s->now_ns;
+    sim_note_unrest(s, 0);
     for_pairs(s, item->a, item->b, net_mend);
     if (item->c != 0)
         for_pairs(s, item->b, item->a, net_mend);

@@ -148,7 +148,7 @@ void host_pause(struct host *h)
     if (h->paused)
         return;
     h->paused = true;
-    h->sim->unrest_ns = h->sim->now_ns;
+    sim_note_unrest(h->sim, 0);
     journal_trace(&h->sim->journal, "host %" PRIu32 " is paused", h->index);
     channel_host_silent(h->sim, h->index);
 }
@@ -165,7 +165,7 @@ void host_resume(struct host *h)
     if (!h->paused)
         return;
     h->paused = false;
-    h->sim->unrest_ns = h->sim->now_ns;
+    sim_note_unrest(h->sim, 0);
     journal_trace(&h->sim->journal, "host %" PRIu32 " goes on, %" PRIu32 " events late", h->index,
                   h->inbox_count);
     struct host_input *late = h->inbox;

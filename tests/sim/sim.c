@@ -46,6 +46,11 @@ int64_t sim_around_ms(struct prng *random, uint32_t mean_ms)
            (int64_t)prng_between(random, (uint64_t)(mean_us / 2), (uint64_t)(mean_us * 3 / 2));
 }
 
+void sim_note_unrest(struct sim *s, int64_t length_ns)
+{
+    s->unrest_ns = ns_max(s->unrest_ns, s->now_ns + length_ns);
+}
+
 /* ---- set-up ---- */
 
 static uint64_t stream_seed(uint64_t seed, const char *name)

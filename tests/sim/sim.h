@@ -89,5 +89,7 @@ void sim_after(struct sim *s, int64_t delay_ns, queue_run *run, void *object, ui
                uint64_t b, uint64_t c, struct blob *bytes);
 /* Between half and one and a half times `mean`. */
 int64_t sim_around_ms(struct prng *random, uint32_t mean_ms);
+/* Records that a client may not be heard for `length_ns` from now. A longer fault still counts. */
+void sim_note_unrest(struct sim *s, int64_t length_ns);
 
 #endif
