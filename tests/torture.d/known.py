@@ -18,6 +18,8 @@ BUGS = ("belief-from-receipt", "keepalive-without-lease", "lease-from-receipt", 
 # A control of one judge should not depend on the luck of the schedule, so it plays only the fault that shows the bug.
 SHOWN_BY = {"belief-from-receipt": "clients that hear late", "keepalive-without-lease": "old leader", "lease-from-receipt": "old leader",
             "quorum-of-two": "leader and another", "read-without-lease": "old leader", "timers-not-restarted": "old leader"}
+# With the default lease, this bug shows for only 40 ms of a fault, which a busy machine misses.
+SETTINGS = {"keepalive-without-lease": ("--lease-ms", "700")}
 MINUTES = 6  # for each, if nothing else is said
 SOUND_MINUTES = 0.4  # so short that the opening faults, which are always played, are enough
 BUILD_S = 1800
@@ -77,7 +79,7 @@ def find_all(torture, root, options):
     lives = []
     for name in names:
         judge = ["--judge", options.judge, "--fault", SHOWN_BY.get(name, "")] if options.judge else []
-        tries = [Try(torture, ["--mutant", name, *judge], options.minutes or MINUTES)
+        tries = [Try(torture, ["--mutant", name, *judge, *SETTINGS.get(name, ())], options.minutes or MINUTES)
                  for _ in range(options.tries)]
         found = [t for t in tries if t.status == ANOMALY]
         seconds = [t.seconds for t in found]

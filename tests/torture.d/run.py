@@ -17,7 +17,7 @@ import replacements
 from balanced import Balanced
 from clients import BYZANTINE_WORKERS, CLIENT, WORKERS, Clients
 from holders import Holders
-from members import ByzantineMembers, Members
+from members import OPTIONS, ByzantineMembers, Members
 from network import Loopback, Namespaces, NotPermitted, apart_in_mounts
 from report import Report
 
@@ -104,7 +104,8 @@ class Run:
         if self.options.byzantine:
             self.cell = ByzantineMembers(self.network, self.top, small_disks, self.random)
         else:
-            self.cell = Members(self.network, self.top, small_disks, seats=self.options.seats)
+            lease = ("--lease-ms", str(self.options.lease_ms)) if self.options.lease_ms else ()
+            self.cell = Members(self.network, self.top, small_disks, (*OPTIONS, *lease), self.options.seats)
         self.cell.init()
         self.cell.start()
         self.probe = Probe(self.network.inside(self.cell.control, [PROBE, self.cell.endpoints]),
