@@ -279,9 +279,9 @@ class Factories(BaseCell, Generic[L]):
         timeout    seconds to wait. Then `with` raises Timeout; with 0 it raises LockHeld.
         delay      seconds for which the lock stays unavailable if its session expires.
         transient  the node goes with its last holder and waiter, unless it has content or children.
-        await_release
-                   if false, the block ends before the cell has applied the release. The sequencer
-                   then stays valid for a moment."""
+
+        With `await_release=False`, the block ends before the cell has applied the release. The
+        sequencer then stays valid for a moment."""
         return self._lock_type(self, Wish((path, *others), timeout, delay, transient, shared=shared,
                                           awaits_release=await_release))
 
