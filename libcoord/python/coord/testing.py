@@ -65,17 +65,18 @@ def _children(parents: list[int]) -> list[int]:
 class Server:
     """A cell of `coordd dev` on free loopback ports, with its data in `directory`.
 
-    The cell stops when this process ends, even if that is killed."""
+    The cell stops when this process ends, even if that is killed. That needs /bin/sh."""
 
     def __init__(self, directory: str | os.PathLike[str], members: int = 1) -> None:
+        self._shell = ["/bin/sh", "-c", _SUPERVISOR, "sh"] if os.path.exists("/bin/sh") else []
         for attempt in range(STARTS_MAX):
             port = random.SystemRandom().choice(PORTS)
             self.endpoints = ",".join(f"127.0.0.1:{port + i}" for i in range(members))
             log = pathlib.Path(directory, f"dev-{attempt}.log")
             with log.open("w") as output:
                 self._process = subprocess.Popen(
-                    ["/bin/sh", "-c", _SUPERVISOR, "sh", _program("coordd"), "dev", "--dir",
-                     str(log.with_suffix("")), "--port", str(port), "--members", str(members)],
+                    [*self._shell, _program("coordd"), "dev", "--dir", str(log.with_suffix("")),
+                     "--port", str(port), "--members", str(members)],
                     stdin=subprocess.PIPE, stdout=output, stderr=output)
             try:
                 if self._becomes_ready(log):
@@ -109,7 +110,8 @@ class Server:
     @contextlib.contextmanager
     def outage(self) -> Iterator[None]:
         """The servers are stopped during the block: connections stay open, and get no answer."""
-        servers = _children(_children([self._process.pid]))  # below the shell and `coordd dev`
+        started = [self._process.pid]
+        servers = _children(_children(started) if self._shell else started)  # below `coordd dev`
         try:
             for pid in servers:
                 os.kill(pid, signal.SIGSTOP)
@@ -123,6 +125,8 @@ class Server:
                     os.kill(pid, signal.SIGCONT)
 
     def close(self) -> None:
+        if not self._shell:
+            self._process.terminate()
         if self._process.stdin is not None and not self._process.stdin.closed:
             self._process.communicate(b"\n")  # a forked child may keep the pipe open
         self._process.wait()
