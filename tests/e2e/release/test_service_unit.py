@@ -82,7 +82,7 @@ class Services(manual.Page):
 
     def test_a_gateway_keeps_a_lock_through_restarts_and_ends_it_at_a_stop(self):
         machine, self.unit = self.machines[0], "coord-gateway@shop"
-        block, = manual.blocks("use/other-languages.md", "A systemd unit")
+        block, = (block for block in manual.blocks("use/other-languages.md", "A systemd unit") if block.language == "sh")
         machine.run(block.text)
         self.addCleanup(lambda: print(machine.attempt(f"journalctl -n 8 -u {self.unit}").stdout))
         verified = machine.attempt(f"systemd-analyze verify --man=no {self.unit}.service")
