@@ -102,6 +102,7 @@ void fleet_check_settled(struct fleet *f)
             (h->route.server != h->route.target || count != 2) && fails(f, TALLY_OTHER_FAILURES))
             journal_fail(&f->journal, VERDICT_LIVENESS,
                          "client %" PRIu32 " ends with %" PRIu32 " connections, and uses %s",
-                         h->index, count, h->route.server->address);
+                         h->index, count,
+                         h->route.server != NULL ? h->route.server->address : "no server");
     }
 }
