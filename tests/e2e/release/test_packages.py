@@ -133,7 +133,10 @@ class Packages(manual.Page):
             return not empty
         member = json.loads(self.ctl("member ls -o json").stdout)["members"][0]["id"]
         self.assertEqual(self.ctl(f"member set {member} --priority 1").returncode, 0)  # one query shows only such members
+        # Two queries show only clients that have a session.
+        self.admin.run(f"{self.exports}\nsetsid coordctl lock /watched -- sleep infinity </dev/null >/dev/null 2>&1 &\necho $! >holder")
         cell.until(all_have_data, 30, empty)
+        self.admin.run("kill $(cat holder)")
         self.assertEqual(self.ctl(f"member set {member} --priority 0").returncode, 0)
         self.assertEqual(self.query('ALERTS{alertstate="firing"}'), [])
         self.admin.run("promtool check config /etc/prometheus/prometheus.yml")
