@@ -321,14 +321,17 @@ void bench_beat(struct bench *b, enum err status)
         answer.session = BENCH_SESSION;
         answer.stamp = b->stamp;
         answer.status = (Coord__V1__Status)status;
+        answer.sessions_count = b->sessions_count;
         Coord__V1__Item item = COORD__V1__ITEM__INIT;
         item.kind_case = COORD__V1__ITEM__KIND_BEAT;
         item.beat = &answer;
         reply_one(b, &item);
         return;
     }
-    step(b, (struct client_event){
-                .kind = CLIENT_EVENT_KEEPALIVE, .status = status, .stamp = b->stamp});
+    step(b, (struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
+                                  .status = status,
+                                  .stamp = b->stamp,
+                                  .sessions_count = b->sessions_count});
 }
 
 void bench_redirect(struct bench *b, const char *address)

@@ -221,7 +221,38 @@ static void test_session_patience__an_attach_waits_longer_among_more_sessions(vo
     }
 }
 
-static void test_session_patience__only_the_first_keepalive_waits_longer(void)
+/* A leader of release 0.7.0 leaves the count out of its renewals. */
+static void test_session_patience__a_renewal_updates_the_number_of_sessions(void)
+{
+    const struct {
+        uint64_t at_attach, at_renewal;
+        int64_t more_ms;
+    } cases[] = {{1, CROWD, CROWD_MS}, {CROWD, 100, 15}, {CROWD, 0, CROWD_MS}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        open_among(cases[i].at_attach);
+        b->sessions_count = cases[i].at_renewal;
+        bench_wait_ms(b, BENCH_TTL_MS / 3);
+        bench_beat(b, ERR_OK);
+        bench_down(b);
+        bench_up(b);
+        assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS + cases[i].more_ms);
+    }
+}
+
+static void test_session_patience__after_a_slow_renewal_the_next_one_waits_longer_too(void)
+{
+    const int64_t slow_ms = CLIENT_SESSION_BEAT_RETRY_MS + 1;
+    open_among(CROWD);
+    bench_down(b);
+    bench_up(b);
+    bench_begun(b, ERR_OK);
+    bench_wait_ms(b, slow_ms);
+    bench_beat(b, ERR_OK);
+    assert_link_is_left_after(BENCH_TTL_MS / 3 - slow_ms + CLIENT_SESSION_BEAT_TIMEOUT_MS +
+                              CROWD_MS);
+}
+
+static void test_session_patience__keepalives_wait_longer_until_one_is_answered_quickly(void)
 {
     open_among(CROWD);
     bench_down(b);
@@ -308,7 +339,9 @@ int main(int argc, char **argv)
         TEST(test_session_patience__two_that_know_no_better_are_not_all_that_is_asked),
         TEST(test_session_patience__with_a_long_lease_it_is_what_it_is_at_most),
         TEST(test_session_patience__an_attach_waits_longer_among_more_sessions),
-        TEST(test_session_patience__only_the_first_keepalive_waits_longer),
+        TEST(test_session_patience__a_renewal_updates_the_number_of_sessions),
+        TEST(test_session_patience__after_a_slow_renewal_the_next_one_waits_longer_too),
+        TEST(test_session_patience__keepalives_wait_longer_until_one_is_answered_quickly),
         TEST(test_session_patience__after_silence_only_news_of_a_leader_lengthens_the_wait),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),

@@ -10,6 +10,8 @@ enum { LEASE_MS = 1000, BEAT_MS = 1800, STAMP = 1234, NO_ANSWER = -1 };
 
 static const int OK = COORD__V1__STATUS__OK, EXPIRED = COORD__V1__STATUS__EXPIRED;
 
+static uint64_t told_sessions_count; /* by the last answer */
+
 static struct cell *started(bool distrusts)
 {
     struct cell *c = cell_new();
@@ -46,6 +48,7 @@ static int beat(struct cell *c, const struct cell_session *s, const struct cell_
         CU_ASSERT_EQUAL(item->beat->session, whose->session);
         CU_ASSERT_EQUAL(item->beat->stamp, STAMP);
         status = (int)item->beat->status;
+        told_sessions_count = item->beat->sessions_count;
     }
     coord__v1__session_reply__free_unpacked(reply, NULL);
     return status;
@@ -70,6 +73,19 @@ static void test_beats__with_a_wrong_secret_renew_nothing(void)
 
     s.secret[0] ^= 1;
     CU_ASSERT_EQUAL(beat(c, &s, &s), EXPIRED);
+    CU_ASSERT_EQUAL(told_sessions_count, 0);
+    cell_free(c);
+}
+
+static void test_beats__are_answered_with_the_number_of_sessions(void)
+{
+    struct cell *c = started(false);
+    int leader = cell_leader(c);
+    struct cell_session s = cell_session(c, leader, 1);
+
+    (void)cell_session(c, leader, 2);
+    CU_ASSERT_EQUAL(beat(c, &s, &s), OK);
+    CU_ASSERT_EQUAL(told_sessions_count, 2);
     cell_free(c);
 }
 
@@ -138,6 +154,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_beats__on_the_sessions_stream_renew_its_lease),
         TEST(test_beats__with_a_wrong_secret_renew_nothing),
+        TEST(test_beats__are_answered_with_the_number_of_sessions),
         TEST(test_beats__of_another_session_end_the_stream),
         TEST(test_beats__a_leader_without_its_lease_answers_none),
         TEST(test_beats__without_trust_in_clocks_none_is_answered),

@@ -167,8 +167,8 @@ struct client_session {
     bool beats_inside;            /* this link: they go on the session's own stream */
     uint32_t beats_unheard;       /* sent there since the last answer that came there */
     bool proxied;                 /* this link */
-    uint64_t cell_sessions_count; /* at the last Attach */
-    bool expects_queue;           /* the leader may have changed since the last renewal */
+    uint64_t cell_sessions_count; /* at the last Attach or renewal */
+    bool expects_queue;           /* the leader may have changed since the last quick renewal */
     bool has_jury;                /* all its links */
     int64_t echo_since_ns;    /* an echo was asked for, and the stream is silent since; 0: none */
     int64_t excused_until_ns; /* the client was paused: no server counts as silent before */

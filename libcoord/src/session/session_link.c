@@ -189,6 +189,8 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
     bool held = event->status == ERR_NOT_HELD;
     if (event->status != ERR_OK && !held)
         return; /* as if there had been no answer */
+    if (event->sessions_count != 0)
+        s->cell_sessions_count = event->sessions_count;
     int64_t stamp = (int64_t)event->stamp;
     if (s->beat_since_ns != 0 && stamp >= s->beat_since_ns) {
         s->beat_since_ns = 0;
@@ -199,7 +201,8 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         if (s->now_ns - s->beat_last_ns > beat_timeout_ns(s))
             s->beat_at_ns = s->now_ns;
         s->heard_ns = s->now_ns;
-        s->expects_queue = false;
+        /* A slow answer shows that the leader has not worked off its queue yet. */
+        s->expects_queue &= s->now_ns - stamp > ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS);
     }
     if (!held)
         client_believe(s, stamp);

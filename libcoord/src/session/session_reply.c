@@ -148,7 +148,8 @@ static void beat_answered(struct client_session *s, const Coord__V1__BeatAnswer 
     s->beats_unheard = 0;
     client_link_keepalive(s, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                     .status = (enum err)a->status,
-                                                    .stamp = a->stamp});
+                                                    .stamp = a->stamp,
+                                                    .sessions_count = a->sessions_count});
 }
 
 /* False if the link is not what it was, so that the rest is of no interest. */

@@ -306,7 +306,9 @@ static void on_call(void *object, const struct queue_item *item)
 static void beat_answered(struct holder *h, struct slice bytes)
 {
     Coord__V1__BeatAnswer *a = coord__v1__beat_answer__unpack(NULL, bytes.length, bytes.data);
-    step(h, (struct client_event){.kind = CLIENT_EVENT_KEEPALIVE, .stamp = a->stamp});
+    step(h, (struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
+                                  .stamp = a->stamp,
+                                  .sessions_count = a->sessions_count});
     coord__v1__beat_answer__free_unpacked(a, NULL);
 }
 

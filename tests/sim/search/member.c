@@ -65,6 +65,7 @@ static void answer_beat(struct model_call *c, const Coord__V1__Beat *beat)
     Coord__V1__BeatAnswer answer = COORD__V1__BEAT_ANSWER__INIT;
     answer.session = beat->session;
     answer.stamp = beat->stamp;
+    answer.sessions_count = c->line->fleet->sessions_count;
     item.kind_case = COORD__V1__ITEM__KIND_BEAT;
     item.beat = &answer;
     c->line->fleet->renewals_count++;
