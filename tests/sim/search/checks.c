@@ -10,6 +10,11 @@ enum {
     TERM_PART = 6, /* of the lease: with so much left, libcoord/src/guard ends the job */
 };
 
+static bool is_within_s31(const struct fleet *f)
+{
+    return f->plan.clients_count <= (f->plan.has_balancer ? TIMED_BALANCED_MAX : TIMED_CLIENTS_MAX);
+}
+
 /* Counts a failed check. Returns whether it fails the run. */
 static bool fails(struct fleet *f, enum fleet_tally tally)
 {
@@ -36,8 +41,7 @@ void fleet_check_attached(struct holder *h)
     struct fleet *f = h->fleet;
     int64_t took_ms = (f->now_ns - ns_max(h->left_ns, f->changed_ns)) / NS_PER_MS;
     journal_trace(&f->journal, "c%" PRIu32 " is attached after %" PRId64 " ms", h->index, took_ms);
-    uint32_t timed_max = f->plan.has_balancer ? TIMED_BALANCED_MAX : TIMED_CLIENTS_MAX;
-    if (h->may_lose || f->is_unchecked || f->plan.clients_count > timed_max)
+    if (h->may_lose || f->is_unchecked || !is_within_s31(f))
         return;
     f->tallies[TALLY_SLOW_SEARCHES] += took_ms > SEARCH_MS / 2;
     if (took_ms > SEARCH_MS && fails(f, TALLY_LATE_SEARCHES))
@@ -45,12 +49,14 @@ void fleet_check_attached(struct holder *h)
                      "client %" PRIu32 " has searched for %" PRId64 " ms", h->index, took_ms);
 }
 
-/* Only a step of the session renews its lease, so a check before each step sees every low. */
+/* Only a step of the session renews its lease, so a check before each step sees every low.
+ * A new leader needs 6 s to serve 40,000 sessions once, which leaves no margin. So beyond the size
+ * of S31, the check is only that no lease runs out. */
 void fleet_check_job(struct holder *h)
 {
     struct fleet *f = h->fleet;
-    if (h->may_lose || h->has_lost_job ||
-        client_session_safe_ns(h->session, f->now_ns) > ms_to_ns(MODEL_TTL_MS) / TERM_PART)
+    int64_t least_ns = is_within_s31(f) ? ms_to_ns(MODEL_TTL_MS) / TERM_PART : 0;
+    if (h->may_lose || h->has_lost_job || client_session_safe_ns(h->session, f->now_ns) > least_ns)
         return;
     h->has_lost_job = true;
     journal_trace(&f->journal, "c%" PRIu32 " has lost its job", h->index);
