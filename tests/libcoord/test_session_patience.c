@@ -252,6 +252,25 @@ static void test_session_patience__after_a_slow_renewal_the_next_one_waits_longe
                               CROWD_MS);
 }
 
+static void test_session_patience__a_long_round_trip_is_no_slow_renewal(void)
+{
+    const uint32_t trip_ms = CLIENT_SESSION_BEAT_RETRY_MS + 100;
+    bench_init_with(b, (struct client_session_config){.ttl_ms = BENCH_TTL_MS,
+                                                      .grace_ms = BENCH_GRACE_MS,
+                                                      .nonce = "0123456789abcde",
+                                                      .host = "here",
+                                                      .round_trip_ms = trip_ms});
+    b->term = 1;
+    b->sessions_count = CROWD;
+    bench_attach(b);
+    bench_down(b);
+    bench_up(b);
+    bench_begun(b, ERR_OK);
+    bench_wait_ms(b, trip_ms);
+    bench_beat(b, ERR_OK);
+    assert_link_is_left_after(BENCH_TTL_MS / 3 + CLIENT_SESSION_BEAT_TIMEOUT_MS);
+}
+
 static void test_session_patience__keepalives_wait_longer_until_one_is_answered_quickly(void)
 {
     open_among(CROWD);
@@ -341,6 +360,7 @@ int main(int argc, char **argv)
         TEST(test_session_patience__an_attach_waits_longer_among_more_sessions),
         TEST(test_session_patience__a_renewal_updates_the_number_of_sessions),
         TEST(test_session_patience__after_a_slow_renewal_the_next_one_waits_longer_too),
+        TEST(test_session_patience__a_long_round_trip_is_no_slow_renewal),
         TEST(test_session_patience__keepalives_wait_longer_until_one_is_answered_quickly),
         TEST(test_session_patience__after_silence_only_news_of_a_leader_lengthens_the_wait),
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),

@@ -202,7 +202,8 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
             s->beat_at_ns = s->now_ns;
         s->heard_ns = s->now_ns;
         /* A slow answer shows that the leader has not worked off its queue yet. */
-        s->expects_queue &= s->now_ns - stamp > ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS);
+        s->expects_queue &=
+            s->now_ns - stamp > ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS + s->round_trip_ms);
     }
     if (!held)
         client_believe(s, stamp);
