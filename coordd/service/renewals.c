@@ -42,7 +42,6 @@ static void answer(struct service *sv, struct client_stream *s, uint64_t session
         return; /* whether it lives is being decided */
     a.session = session;
     a.stamp = stamp;
-    a.sessions_count = authentic ? state_sessions_count(sv->state) : 0;
     a.status = l != NULL && authentic ? renewals_renew(sv, l) : COORD__V1__STATUS__EXPIRED;
     streams_beat_answer(sv, s, &a);
 }

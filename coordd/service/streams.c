@@ -295,10 +295,14 @@ void streams_beat_answer(struct service *sv, struct client_stream *s, Coord__V1_
 
     if (s->closing || s->overflown)
         return;
+    if (answer->status == COORD__V1__STATUS__OK && sv->link_host == NULL)
+        reply.sessions_count = state_sessions_count(sv->state);
     if (s->kind == REPLICA_STREAM_SESSION) {
         length = coord__v1__beat_answer__get_packed_size(answer);
         item_header(s, ITEM_BEAT, length);
         coord__v1__beat_answer__pack(answer, buffer_extend(&s->out, length));
+        if (reply.sessions_count != 0)
+            wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, reply.sessions_count);
         touched(sv, s);
         return;
     }

@@ -321,7 +321,6 @@ void bench_beat(struct bench *b, enum err status)
         answer.session = BENCH_SESSION;
         answer.stamp = b->stamp;
         answer.status = (Coord__V1__Status)status;
-        answer.sessions_count = b->sessions_count;
         Coord__V1__Item item = COORD__V1__ITEM__INIT;
         item.kind_case = COORD__V1__ITEM__KIND_BEAT;
         item.beat = &answer;

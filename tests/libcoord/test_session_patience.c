@@ -228,15 +228,17 @@ static void test_session_patience__a_renewal_updates_the_number_of_sessions(void
         uint64_t at_attach, at_renewal;
         int64_t more_ms;
     } cases[] = {{1, CROWD, CROWD_MS}, {CROWD, 100, 15}, {CROWD, 0, CROWD_MS}};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        open_among(cases[i].at_attach);
-        b->sessions_count = cases[i].at_renewal;
-        bench_wait_ms(b, BENCH_TTL_MS / 3);
-        bench_beat(b, ERR_OK);
-        bench_down(b);
-        bench_up(b);
-        assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS + cases[i].more_ms);
-    }
+    for (int is_inside = 0; is_inside <= 1; is_inside++)
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+            open_among(cases[i].at_attach);
+            b->sessions_count = cases[i].at_renewal;
+            bench_wait_ms(b, BENCH_TTL_MS / 3);
+            b->beat_inside = is_inside;
+            bench_beat(b, ERR_OK);
+            bench_down(b);
+            bench_up(b);
+            assert_link_is_left_after(CLIENT_SESSION_BEGIN_TIMEOUT_MS + cases[i].more_ms);
+        }
 }
 
 static void test_session_patience__after_a_slow_renewal_the_next_one_waits_longer_too(void)

@@ -4,13 +4,12 @@
 #include <string.h>
 
 #include "tests/replica/cell.h"
+#include "tests/replica/message.h"
 #include "tests/support/runner.h"
 
 enum { LEASE_MS = 1000, BEAT_MS = 1800, STAMP = 1234, NO_ANSWER = -1 };
 
 static const int OK = COORD__V1__STATUS__OK, EXPIRED = COORD__V1__STATUS__EXPIRED;
-
-static uint64_t told_sessions_count; /* by the last answer */
 
 static struct cell *started(bool distrusts)
 {
@@ -48,7 +47,6 @@ static int beat(struct cell *c, const struct cell_session *s, const struct cell_
         CU_ASSERT_EQUAL(item->beat->session, whose->session);
         CU_ASSERT_EQUAL(item->beat->stamp, STAMP);
         status = (int)item->beat->status;
-        told_sessions_count = item->beat->sessions_count;
     }
     coord__v1__session_reply__free_unpacked(reply, NULL);
     return status;
@@ -73,19 +71,44 @@ static void test_beats__with_a_wrong_secret_renew_nothing(void)
 
     s.secret[0] ^= 1;
     CU_ASSERT_EQUAL(beat(c, &s, &s), EXPIRED);
-    CU_ASSERT_EQUAL(told_sessions_count, 0);
     cell_free(c);
 }
 
-static void test_beats__are_answered_with_the_number_of_sessions(void)
+/* Returns the number of sessions that the answer to a KeepAlive on that stream reports. */
+static uint64_t reported_count(struct cell *c, const struct cell_session *s, uint64_t stream)
+{
+    Coord__V1__SessionRequest inside = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__KeepAliveRequest apart = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
+    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[1] = {&beat};
+    bool is_inside = stream == s->stream;
+
+    beat.session = s->session;
+    beat.secret = (ProtobufCBinaryData){sizeof s->secret, (uint8_t *)(uintptr_t)s->secret};
+    inside.beats = apart.beats = beats;
+    inside.n_beats = apart.n_beats = 1;
+    cell_send(c, stream, is_inside ? &inside.base : &apart.base);
+    cell_run(c, CELL_BEAT_MS);
+    ProtobufCMessage *reply =
+        message_take(&c->streams[stream].out, is_inside ? &coord__v1__session_reply__descriptor
+                                                        : &coord__v1__keep_alive_reply__descriptor);
+    uint64_t count = is_inside ? ((Coord__V1__SessionReply *)reply)->sessions_count
+                               : ((Coord__V1__KeepAliveReply *)reply)->sessions_count;
+    protobuf_c_message_free_unpacked(reply, NULL);
+    return count;
+}
+
+static void test_beats__a_renewal_reports_the_number_of_sessions(void)
 {
     struct cell *c = started(false);
     int leader = cell_leader(c);
     struct cell_session s = cell_session(c, leader, 1);
+    uint64_t apart = cell_open(c, leader, REPLICA_STREAM_KEEPALIVE);
 
     (void)cell_session(c, leader, 2);
-    CU_ASSERT_EQUAL(beat(c, &s, &s), OK);
-    CU_ASSERT_EQUAL(told_sessions_count, 2);
+    CU_ASSERT_EQUAL(reported_count(c, &s, s.stream), 2);
+    CU_ASSERT_EQUAL(reported_count(c, &s, apart), 2);
+    s.secret[0] ^= 1;
+    CU_ASSERT_EQUAL(reported_count(c, &s, apart), 0);
     cell_free(c);
 }
 
@@ -154,7 +177,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_beats__on_the_sessions_stream_renew_its_lease),
         TEST(test_beats__with_a_wrong_secret_renew_nothing),
-        TEST(test_beats__are_answered_with_the_number_of_sessions),
+        TEST(test_beats__a_renewal_reports_the_number_of_sessions),
         TEST(test_beats__of_another_session_end_the_stream),
         TEST(test_beats__a_leader_without_its_lease_answers_none),
         TEST(test_beats__without_trust_in_clocks_none_is_answered),

@@ -63,7 +63,7 @@ static void keepalive_answers(struct host *h, uint32_t server, const Coord__V1__
                 client_step(c, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                       .status = (enum err)a->status,
                                                       .stamp = a->stamp,
-                                                      .sessions_count = a->sessions_count});
+                                                      .sessions_count = r->sessions_count});
         }
     }
     if (r->redirect == NULL)

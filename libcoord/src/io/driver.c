@@ -599,7 +599,7 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
             .kind = CLIENT_EVENT_KEEPALIVE,
             .status = (enum err)a->status,
             .stamp = a->stamp,
-            .sessions_count = a->sessions_count,
+            .sessions_count = reply->sessions_count,
         };
         pthread_mutex_lock(&s->mutex);
         drop_obsolete_timer(s);

@@ -161,7 +161,7 @@ struct client_event {
     struct slice bytes;
     enum err status;
     uint64_t stamp;
-    uint64_t sessions_count; /* of the cell, from a BeatAnswer; 0 if the leader does not say */
+    uint64_t sessions_count; /* of the cell, from a KeepAliveReply; 0 if the leader does not say */
     const char *address;
     /* No other session uses the connection: then KeepAlives go on the session's own stream,
      * as long as they are answered there, and the server is spared a second one. */

@@ -148,8 +148,7 @@ static void beat_answered(struct client_session *s, const Coord__V1__BeatAnswer 
     s->beats_unheard = 0;
     client_link_keepalive(s, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                     .status = (enum err)a->status,
-                                                    .stamp = a->stamp,
-                                                    .sessions_count = a->sessions_count});
+                                                    .stamp = a->stamp});
 }
 
 /* False if the link is not what it was, so that the rest is of no interest. */
@@ -213,6 +212,8 @@ void client_reply(struct client_session *s, struct slice bytes)
     }
     s->heard_ns = s->now_ns;
     s->echo_since_ns = 0;
+    if (m->sessions_count != 0)
+        s->cell_sessions_count = m->sessions_count;
     for (size_t i = 0; i < m->n_items; i++)
         if (!item(s, m->items[i]))
             break;

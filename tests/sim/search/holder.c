@@ -305,11 +305,12 @@ static void on_call(void *object, const struct queue_item *item)
 
 static void beat_answered(struct holder *h, struct slice bytes)
 {
-    Coord__V1__BeatAnswer *a = coord__v1__beat_answer__unpack(NULL, bytes.length, bytes.data);
+    Coord__V1__KeepAliveReply *m =
+        coord__v1__keep_alive_reply__unpack(NULL, bytes.length, bytes.data);
     step(h, (struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
-                                  .stamp = a->stamp,
-                                  .sessions_count = a->sessions_count});
-    coord__v1__beat_answer__free_unpacked(a, NULL);
+                                  .stamp = m->answers[0]->stamp,
+                                  .sessions_count = m->sessions_count});
+    coord__v1__keep_alive_reply__free_unpacked(m, NULL);
 }
 
 void holder_message(struct model_call *c, uint64_t term, struct slice bytes)

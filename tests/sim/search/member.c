@@ -37,7 +37,8 @@ static void reply(struct model_call *c, Coord__V1__Item item, uint64_t term)
     m.items = (Coord__V1__Item *[]){&item};
     m.n_items = 1;
     m.term = term;
-    m.sessions_count = term != 0 ? c->line->fleet->sessions_count : 0;
+    if (term != 0 || item.kind_case == COORD__V1__ITEM__KIND_BEAT)
+        m.sessions_count = c->line->fleet->sessions_count;
     call_reply(c, 0, pack(&m.base));
 }
 
@@ -63,14 +64,17 @@ static void answer_beat(struct model_call *c, const Coord__V1__Beat *beat)
 {
     Coord__V1__Item item = COORD__V1__ITEM__INIT;
     Coord__V1__BeatAnswer answer = COORD__V1__BEAT_ANSWER__INIT;
+    Coord__V1__KeepAliveReply m = COORD__V1__KEEP_ALIVE_REPLY__INIT;
     answer.session = beat->session;
     answer.stamp = beat->stamp;
-    answer.sessions_count = c->line->fleet->sessions_count;
     item.kind_case = COORD__V1__ITEM__KIND_BEAT;
     item.beat = &answer;
+    m.answers = &item.beat;
+    m.n_answers = 1;
+    m.sessions_count = c->line->fleet->sessions_count;
     c->line->fleet->renewals_count++;
     if (c->kind == CALL_BEATS)
-        call_reply(c, 0, pack(&answer.base));
+        call_reply(c, 0, pack(&m.base));
     else
         reply(c, item, 0);
 }
