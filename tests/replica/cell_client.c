@@ -92,17 +92,23 @@ int cell_attach(struct cell *c, int i, struct cell_session *s)
     return begun(c, s);
 }
 
+Coord__V1__Beat cell_beat_of(const struct cell_session *s)
+{
+    Coord__V1__Beat beat = COORD__V1__BEAT__INIT;
+
+    beat.session = s->session;
+    beat.secret = (ProtobufCBinaryData){sizeof s->secret, (uint8_t *)(uintptr_t)s->secret};
+    return beat;
+}
+
 int cell_beat(struct cell *c, int i, const struct cell_session *s, int ms, int *ret_status)
 {
     uint64_t stream = cell_open(c, i, REPLICA_STREAM_KEEPALIVE);
     Coord__V1__KeepAliveRequest m = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
-    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[1] = {&beat};
+    Coord__V1__Beat beat = cell_beat_of(s), *beats[1] = {&beat};
     Coord__V1__KeepAliveReply *reply;
     int count;
 
-    beat.session = s->session;
-    beat.secret.data = (uint8_t *)(uintptr_t)s->secret;
-    beat.secret.len = sizeof s->secret;
     m.beats = beats;
     m.n_beats = 1;
     cell_send(c, stream, &m.base);

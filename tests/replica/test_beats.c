@@ -25,13 +25,10 @@ static struct cell *started(bool distrusts)
 static int beat(struct cell *c, const struct cell_session *s, const struct cell_session *whose)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
-    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[1] = {&beat};
+    Coord__V1__Beat beat = cell_beat_of(whose), *beats[1] = {&beat};
     Coord__V1__SessionReply *reply;
     int status = NO_ANSWER;
 
-    beat.session = whose->session;
-    beat.secret.data = (uint8_t *)(uintptr_t)whose->secret;
-    beat.secret.len = sizeof whose->secret;
     beat.stamp = STAMP;
     m.beats = beats;
     m.n_beats = 1;
@@ -79,11 +76,9 @@ static uint64_t reported_count(struct cell *c, const struct cell_session *s, uin
 {
     Coord__V1__SessionRequest inside = COORD__V1__SESSION_REQUEST__INIT;
     Coord__V1__KeepAliveRequest apart = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
-    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[1] = {&beat};
+    Coord__V1__Beat beat = cell_beat_of(s), *beats[1] = {&beat};
     bool is_inside = stream == s->stream;
 
-    beat.session = s->session;
-    beat.secret = (ProtobufCBinaryData){sizeof s->secret, (uint8_t *)(uintptr_t)s->secret};
     inside.beats = apart.beats = beats;
     inside.n_beats = apart.n_beats = 1;
     cell_send(c, stream, is_inside ? &inside.base : &apart.base);

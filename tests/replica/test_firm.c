@@ -261,12 +261,10 @@ static size_t renew(struct cell *c, struct cell_session *s, int ms)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
     Coord__V1__CacheRequest cache = COORD__V1__CACHE_REQUEST__INIT;
-    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[1] = {&beat};
+    Coord__V1__Beat beat = cell_beat_of(s), *beats[1] = {&beat};
     Coord__V1__SessionReply *reply;
     size_t count;
 
-    beat.session = s->session;
-    beat.secret = (ProtobufCBinaryData){sizeof s->secret, s->secret};
     beat.stamp = cache.stamp = 1;
     m.beats = beats;
     m.n_beats = 1;

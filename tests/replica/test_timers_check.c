@@ -15,11 +15,9 @@ static void send_beat(struct timers_check *t, struct cell *c, int leader, struct
                       struct journal *j)
 {
     Coord__V1__KeepAliveRequest m = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
-    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *beats[] = {&beat};
+    Coord__V1__Beat beat = cell_beat_of(s), *beats[] = {&beat};
     struct replica_event e = {.kind = REPLICA_EVENT_STREAM_MESSAGE, .now_ns = c->now_ns};
     struct buffer bytes = BUFFER_INIT;
-    beat.session = s->session;
-    beat.secret = (ProtobufCBinaryData){sizeof(s->secret), s->secret};
     m.beats = beats;
     m.n_beats = 1;
     message_pack(&m.base, &bytes);
