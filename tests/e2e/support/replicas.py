@@ -19,9 +19,9 @@ from support import cell, clients, examples, package
 HERE = clients.ROOT / clients.SUITE
 RESULTS = {0: True, 99: False}
 ERRORS = {3: "THROWN", 76: "LOST"}
-# It exits with 0 at TERM, like work that stops in good order.
+# It exits with 0 at TERM, like work that stops in good order. The signal also ends a running `date`, so that line is left out.
 SCRIPT = """trap 'exit 0' TERM
-report() { echo "$1 $(date +%s%3N) 1 $COORD_TICK $COORD_LOCK_SEQUENCER"; }
+report() { at=$(date +%s%3N) && echo "$1 $at 1 $COORD_TICK $COORD_LOCK_SEQUENCER"; }
 if [ "$1" = 0 ]; then report granted; read -r order; [ "$order" = return ] || exit 3; fi
 for _ in $(seq "$1"); do report step; sleep 0.05; done"""
 Form = Callable[[str, int, int, int, int, int], list[str]]
