@@ -1,6 +1,7 @@
 /* checks.c - what must hold in a run: promises S30 to S32, and that no job is ended. */
 #include <inttypes.h>
 
+#include "libcoord/src/session/session_internal.h"
 #include "tests/sim/search/fleet.h"
 
 enum {
@@ -90,11 +91,29 @@ void fleet_check_served(struct fleet *f, const char *when)
     }
 }
 
+/* SR5 */
+static void check_timeouts(struct holder *h)
+{
+    struct fleet *f = h->fleet;
+    const struct client_session *s = h->session;
+    if (h->may_lose || !holder_is_served(h))
+        return;
+    if (s->cell_sessions_count != f->sessions_count && fails(f, TALLY_OTHER_FAILURES))
+        journal_fail(&f->journal, VERDICT_LIVENESS,
+                     "client %" PRIu32 " counts %" PRIu64 " of %" PRIu64 " sessions (SR5)",
+                     h->index, s->cell_sessions_count, f->sessions_count);
+    if (s->expects_queue && fails(f, TALLY_OTHER_FAILURES))
+        journal_fail(&f->journal, VERDICT_LIVENESS,
+                     "client %" PRIu32 " keeps its longer timeouts in a healthy cell (SR5)",
+                     h->index);
+}
+
 /* Without faults, each client uses the leader's own address, and has one more connection. */
 void fleet_check_settled(struct fleet *f)
 {
     fleet_check_served(f, "in a healthy cell");
     for (struct holder *h = f->holders; h < f->holders + f->plan.clients_count; h++) {
+        check_timeouts(h);
         uint32_t count = 0;
         for (const struct holder_server *s = h->servers; s < h->servers + ADDRESSES_COUNT; s++) {
             count += s->lines[0] != NULL;
