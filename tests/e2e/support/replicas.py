@@ -19,7 +19,7 @@ from support import cell, clients, examples, package
 HERE = clients.ROOT / clients.SUITE
 RESULTS = {0: True, 99: False}
 ERRORS = {3: "THROWN", 76: "LOST"}
-# It exits with 0 at TERM, like work that stops in good order. The signal also ends a running `date`, so that line is left out.
+# It exits with 0 at TERM, like work that stops in good order. A report that the signal interrupts prints nothing.
 SCRIPT = """trap 'exit 0' TERM
 report() { at=$(date +%s%3N) && echo "$1 $at 1 $COORD_TICK $COORD_LOCK_SEQUENCER"; }
 if [ "$1" = 0 ]; then report granted; read -r order; [ "$order" = return ] || exit 3; fi
