@@ -16,7 +16,7 @@ connection.autocommit = True
 database = connection.cursor()
 
 with coord.connect(ttl=2) as cell, cell.lock("/bank/account") as lock:
-    token = lock.sequencer.generation
+    token = lock.token
     database.execute("CREATE TABLE IF NOT EXISTS account"
                      " (id int PRIMARY KEY, balance bigint NOT NULL, fence bigint NOT NULL)")
     # The read raises the fence, so no earlier holder can write after it.

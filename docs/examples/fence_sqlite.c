@@ -63,7 +63,6 @@ int main(int argc, char **argv)
     coord_client *client;
     coord_session *session;
     coord_lock *lock;
-    coord_sequencer sequencer;
     sqlite3 *database;
     if (argc != 3) {
         fprintf(stderr, "usage: fence_sqlite DATABASE AMOUNT\n");
@@ -78,12 +77,11 @@ int main(int argc, char **argv)
     options.ttl_ms = 2000;
     if (coord_client_open(NULL, NULL, &client) != COORD_OK ||
         coord_session_open(client, &options, &session) != COORD_OK ||
-        coord_lock_path(session, path, NULL, COORD_FOREVER, &lock) != COORD_OK ||
-        coord_sequencer_parse(coord_lock_sequencer(lock), &sequencer) != COORD_OK) {
+        coord_lock_path(session, path, NULL, COORD_FOREVER, &lock) != COORD_OK) {
         fprintf(stderr, "no lock: %s\n", coord_error_detail());
         return 1;
     }
-    bool done = deposit(database, (long long)sequencer.generation, strtoll(argv[2], NULL, 10));
+    bool done = deposit(database, (long long)coord_lock_token(lock), strtoll(argv[2], NULL, 10));
     coord_unlock(lock, 5000);
     coord_session_close(session, 5000);
     coord_client_close(client);

@@ -215,6 +215,7 @@ static void test_arguments__of_handles_and_locks(void)
     CU_ASSERT_EQUAL(coord_unlock(NULL, 0), COORD_OK);
     CU_ASSERT_EQUAL(coord_lock_safe_ms(NULL), 0);
     CU_ASSERT_STRING_EQUAL(coord_lock_sequencer(NULL), "");
+    CU_ASSERT_EQUAL(coord_lock_token(NULL), 0);
     REFUSED(coord_check_sequencer(NULL, "x", DEADLINE_MS), "session");
     REFUSED(coord_check_sequencer(session, "x", DEADLINE_MS), "sequencer");
     REFUSED(

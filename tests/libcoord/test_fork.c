@@ -154,6 +154,7 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_unlock_force(o->session, "/fork", DEADLINE_MS));
     REFUSED(coord_unlock_force_only(o->session, sequencer, DEADLINE_MS));
     NOTHING(coord_lock_sequencer(o->lock)[0] == '\0');
+    NOTHING(coord_lock_token(o->lock) == 0);
     NOTHING(coord_lock_safe_ms(o->lock) == 0);
     coord_command *command = NULL;
     coord_command_end end;

@@ -11,7 +11,7 @@ static coord_error work_alone(coord_session *session)
     if (e != COORD_OK)
         return e;
     if (coord_lock_safe_ms(lock) > 1000) /* longer than the work */
-        printf("working under %s\n", coord_lock_sequencer(lock));
+        printf("working with the token %llu\n", (unsigned long long)coord_lock_token(lock));
     return coord_unlock(lock, 5000);
 }
 

@@ -1,7 +1,7 @@
 """Distributed locks, leader election and small data, stored by a Coord cell.
 
     with coord.connect() as cell, cell.lock("/jobs/nightly") as grant:
-        work(grant.sequencer)
+        work(grant.token)
 
 coord.aio has the same for asyncio, and coord.testing starts a cell for tests."""
 

@@ -90,13 +90,18 @@ class BaseLock:
         return self._ledger.successor(entry, self._caller()).claim
 
     @property
+    def token(self) -> int:
+        """The fencing token, which rises with each grant; of the first path, if there are several."""
+        return self.sequencer.token
+
+    @property
     def sequencer(self) -> Sequencer:
-        """The fencing token; of the first path, if there are several."""
+        """The string that names this grant; of the first path, if there are several."""
         return self._claim().sequencers[0]
 
     @property
     def sequencers(self) -> dict[str, Sequencer]:
-        """The fencing token of each path."""
+        """The sequencer of each path."""
         return dict(zip(self._wish.paths, self._claim().sequencers))
 
     @property

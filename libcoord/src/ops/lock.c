@@ -150,6 +150,11 @@ const char *coord_lock_sequencer(const coord_lock *lock)
     return lock == NULL || is_inherited(lock) ? "" : lock->sequencer;
 }
 
+uint64_t coord_lock_token(const coord_lock *lock)
+{
+    return lock == NULL || is_inherited(lock) ? 0 : lock->generation;
+}
+
 int64_t coord_lock_safe_ms(coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))

@@ -49,7 +49,7 @@ class Python(manual.Page):
     def works_installed(self):
         said = self.succeeds("venv/bin/python", "-c", PROGRAMS[0].text + "print(coord.__file__)\n"
                              "coord.connect(witness=True).close()", PATH="/usr/bin:/bin")
-        self.assertRegex(said, f"fencing token .*:/jobs/nightly\n{self.folder}/venv/")
+        self.assertRegex(said, f"fencing token [0-9]+\n{self.folder}/venv/")
 
     def runs_coordctl(self, program):
         bare = {"COORD_ENDPOINTS": self._options()["env"]["COORD_ENDPOINTS"], "PATH": "/usr/bin:/bin"}
