@@ -11,6 +11,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/witness/witness.h"
 
 struct mailbox {
     struct avl_node by_name;
@@ -308,6 +309,17 @@ coord_session *mailbox_session(void *box)
 void mailbox_session_free(coord_session *session)
 {
     session_unref(session);
+}
+
+uint64_t mailbox_witness_flag(void)
+{
+    return WITNESS_MAY_START_LATE;
+}
+
+void mailbox_witness_start(coord_session *session, bool awaits_orphans)
+{
+    if (session != NULL)
+        witness_start_late(session, awaits_orphans);
 }
 
 uint64_t mailbox_lapses_count(void *box)

@@ -65,6 +65,10 @@ void mailbox_session_set(void *box, coord_session *session);
 coord_session *mailbox_session(void *box);
 void mailbox_session_free(coord_session *session);
 uint64_t mailbox_lapses_count(void *box);
+/* Returns the session flag that mailbox_witness_start needs. */
+uint64_t mailbox_witness_flag(void);
+/* Starts a witness for the session, unless it has one or is NULL. */
+void mailbox_witness_start(coord_session *session, bool awaits_orphans);
 
 /* Is higher in the child of a fork, also if Python's fork hooks did not run. */
 uint64_t mailbox_forks_count(void);

@@ -8,6 +8,7 @@ import asyncio
 import inspect
 import opcode
 import os
+import signal
 import sys
 import threading
 import types
@@ -63,6 +64,27 @@ def place_of(frame: Frame) -> tuple[str, int] | None:
     while frame is not None and str(frame.f_globals.get("__name__")).partition(".")[0] in ("contextlib", __package__):
         frame = frame.f_back
     return None if frame is None else (frame.f_code.co_filename, frame.f_lineno)
+
+
+# ---- signal handlers ----
+
+def is_in_signal_handler() -> bool:
+    """Whether a signal handler is among our callers. A handler has the interrupted frame among its
+    arguments, or is still installed. Fallback: True; a block that closes its own cell then keeps its
+    lock until it ends."""
+    if threading.current_thread() is not threading.main_thread():
+        return False
+    installed = {getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()}
+    frame = calling_frame()
+    while frame is not None and frame.f_back is not None:
+        given = inspect.getargvalues(frame)
+        arguments = [given.locals.get(name) for name in given.args]
+        if isinstance(rest := given.locals.get(given.varargs or ""), tuple):
+            arguments += rest
+        if frame.f_code in installed or any(argument is frame.f_back for argument in arguments):
+            return True
+        frame = frame.f_back
+    return not HAS_FRAMES
 
 
 # ---- thread pools ----

@@ -3,6 +3,7 @@
 A call means the grant of its caller, or else the only one. If that leaves a choice that matters,
 the call is refused: a wrong release would let a rival in, and a wrong answer would hide a loss."""
 
+import threading
 import weakref
 from collections.abc import Callable
 from typing import Any
@@ -52,6 +53,7 @@ class Entry:
         return next((caller.runner for caller in self.callers if caller.is_sole_worker), None)
 
     def begin_block(self, frame: Frame) -> None:
+        self.claim.block_caller, self.claim.block_thread = self.callers[-1], weakref.ref(threading.current_thread())
         self.claim.in_block, self.block_runner = True, self.callers[-1].runner
         self.stack, self.claim.place = stack_of(frame), place_of(frame)
         if self.guard is not None:  # the frame itself would keep the statement's token alive

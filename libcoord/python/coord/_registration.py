@@ -93,6 +93,8 @@ class Keeping:
                 errors.name_subject(error, self.path)
                 _background.log(logging.WARNING, "a registration has failed: %s", error)
                 await self._retry_later(wanted, error, RETRY_S)
+        if self.instance:
+            self.connection.delete_early(self.path, self.instance)
         self._give_up()
 
     async def _poll_later(self, wanted: bytes | None) -> None:

@@ -46,6 +46,12 @@ struct witness_brief {
 struct witness;
 /* Starts the process, which waits for its brief. An error has a detail. */
 coord_error witness_start(bool awaits_orphans, struct witness **ret);
+/* A flag of coord_session_options that is not public. The session has no witness at first, but the
+ * cell will accept the report of one that witness_start_late starts. */
+#define WITNESS_MAY_START_LATE (UINT64_C(1) << 47)
+/* Gives a witness to an open session that has this flag and runs no commands. It does nothing if
+ * the session has one. If the process cannot start, the session ends with its lease. */
+void witness_start_late(struct coord_session *s, bool awaits_orphans);
 
 /* These accept NULL, and need session.mutex. If a write fails, they dismiss the witness. */
 void witness_brief(struct witness *w, struct coord_session *s);
