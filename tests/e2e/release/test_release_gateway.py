@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The gateway's state file carries its claims through an upgrade from release 0.7, and back. The file is valid for one boot,
+"""The gateway's state file carries its claims through an upgrade from release 0.7 or 0.8, and back. The file is valid for one boot,
 so the test cannot use a stored copy."""
 
 import signal
@@ -29,6 +29,10 @@ class StateFileOf07(unittest.TestCase):
                 for claim in claims:
                     self.assertEqual(gateway.reach(gateway.renew(claim), "held")["sequencer"], claim["sequencer"], (how, program))
                 claims.append(gateway.hold(f"/claims/{len(claims)}"))
+
+
+class StateFileOf08(StateFileOf07):
+    OLD = release.V0_8
 
 
 if __name__ == "__main__":
