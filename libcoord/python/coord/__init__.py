@@ -7,7 +7,7 @@ coord.aio has the same for asyncio, and coord.testing starts a cell for tests.""
 
 from . import aio
 from ._native import lib
-from ._sync import Cell, Feed, Grant, GrantEnded, Lock, Lost, Registration, Transaction, connect
+from ._sync import Cell, Feed, Grant, GrantEnded, Lock, Lost, Registration, Setting, Transaction, connect
 from ._values import (Change, Contender, Event, EventKind, Leader, Node, Sequencer, SessionState, Stat,
                       Znode, text_of)
 from .errors import (BadGeneration, Cancelled, Deadlock, Ephemeral, Error, Expired, InstanceGone,
@@ -19,7 +19,7 @@ __all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Contender", "Deadloc
            "Error", "Event", "EventKind", "Expired", "Feed", "Grant", "GrantEnded", "InstanceGone",
            "Internal", "Invalid", "Jeopardy", "Leader", "Lock", "LockHeld", "LockLost", "Lost",
            "MaybeApplied", "NoNode", "NoSpace", "Node", "NodeExists", "NotEmpty", "NotHeld",
-           "PermissionDenied", "Quota", "Registration", "Sequencer", "SessionState", "StaleSequencer",
+           "PermissionDenied", "Quota", "Registration", "Sequencer", "SessionState", "Setting", "StaleSequencer",
            "Stat", "Throttled", "Timeout", "TooLarge", "Transaction", "Unavailable", "Unsupported",
            "Znode", "aio", "connect"]
 __version__ = text_of(lib.coord_version())

@@ -1,6 +1,6 @@
 """Decides which `with` blocks keep their locks when their cell is closed.
 
-Invariant: a close releases no lock under a block that can still run, unless that block has called close() itself.
+A close releases no lock under a block that can still run, unless that block has called close() itself.
 
 Such a block is told of the close at once. The session stays open until the last one has ended."""
 
