@@ -151,7 +151,7 @@ class Deploys:
         cell.until(lambda: not any(cell.is_alive(int(pid)) for pid in old[port]), 20, "the old workers have ended")
         ended = time.monotonic()
         self.next_step(above=token)
-        self.assertLess(time.monotonic() - ended, LEASE_LEFT_S, "the deploy has waited for a lease")
+        self.assertLess(time.monotonic() - ended, LEASE_LEFT_S, f"the {how.__name__} has waited for a lease")
         self.workers_with(port, banner)
 
     def outage(self):
@@ -268,8 +268,15 @@ class Pm2(WithGateway, manual.Page):
         (folder / "app.mjs").write_text(self.block(folder, "pm2", "js"))
         return *self.pm2, "start", "app.mjs", "--instances", "2", "--kill-timeout", "10000", "--no-daemon"
 
+    def order(self, port, verb):
+        clients.succeed(*self.pm2, verb, "app", PM2_HOME=f"{self.folder}/{port}/pm2", **self.OFFLINE)
+
     def reload(self, port):
-        clients.succeed(*self.pm2, "reload", "app", PM2_HOME=f"{self.folder}/{port}/pm2", **self.OFFLINE)
+        self.order(port, "reload")
+
+    def stop(self, port):
+        self.order(port, "stop")
+        super().stop(port)
 
 
 if __name__ == "__main__":
