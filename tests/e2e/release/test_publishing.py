@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Plays the steps of CONTRIBUTING.md for the first publication in a copy of the tree, with the page's made-up addresses.
+"""Plays the steps of releasing.md for the first publication in a copy of the tree, with the page's made-up addresses.
 
 The parts of the release command that the addresses concern must then pass."""
 
@@ -32,7 +32,7 @@ for name in "chart", "jar":
 @cell.full_only
 @unittest.skipUnless(shutil.which("micromamba"), "needs micromamba")
 class Publishing(manual.Page):
-    PAGE = "../CONTRIBUTING.md"
+    PAGE = "internals/releasing.md"
 
     def test_a_release_can_be_made_with_the_new_addresses(self):
         copy, files = self.folder / "copy", self.folder / "work/files"
