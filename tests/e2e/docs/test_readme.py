@@ -9,7 +9,7 @@ import tempfile
 import threading
 import unittest
 
-from support import cell, manual
+from support import cell, gateways, manual
 from support.examples import build_example, read
 
 
@@ -59,6 +59,18 @@ class Tutorial(FirstCell):
     def test_it_shows_the_examples_as_they_are(self):
         for heading, name in (("A lock in C", "lock"), ("An election in C", "election")):
             self.assertEqual(self.documented(heading, "c"), read(f"docs/examples/{name}.c"))
+
+
+class Compose(FirstCell):
+    PAGE = "reference/clients.md"
+
+    def test_its_commands_run(self):
+        text, port = self.documented("A Compose file for development", "yaml"), cell.free_ports(1)
+        self.names["7470"] = str(port)
+        serve, check = (words.replace(",", "") for words in re.findall(r"(?:command: \[|CMD, )(.*?)\]", text))
+        self._run(manual.Step("cell", serve, ["ready", "(keeps running)"]))
+        self._run(manual.Step("", check, []))
+        gateways.Client(port).hold("/composed")
 
 
 class Examples(unittest.TestCase):

@@ -80,6 +80,9 @@ class Locks(Page):
                            "/usr/local/bin/report": "echo reported"})
         self.assertEqual(self._script(self.documented("Locks in scripts", "crontab")), "reported\n")
 
+    def test_a_url_as_a_name(self):
+        self.follow("A URL or an e-mail address as a name")
+
     def test_kept_locks(self):
         self.assertIn("disk swap", self.follow("Kept locks"))
         self.assertIn("migrating\n", self.follow("Hold a lock across the steps of a CI job"))
