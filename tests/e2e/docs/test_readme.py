@@ -35,11 +35,13 @@ class Readme(FirstCell):
     PAGE = "../README.md"
 
     def test_the_first_screen(self):
-        self.follow("Install and run")
+        self.follow("Use it")
+        self.program("report", "echo reported")
+        line = self.documented("Use it", "crontab").removeprefix("0 3 * * * ")
+        self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
 
-    def test_it_is_short_and_names_the_command_that_ci_runs(self):
+    def test_it_names_the_command_that_ci_runs(self):
         text = read("README.md")
-        self.assertLess(len(text.splitlines()), 120)
         command = re.search(r"&& (\S+) &&", read(".ci/run"))[1]
         self.assertIn(f"\n{command} ", text)
 

@@ -42,7 +42,7 @@ class Publishing(manual.Page):
                         copy, cwd=clients.ROOT)
         clients.succeed("bash", "-euo", "pipefail", "-c", self.documented("Publishing", "sh"), cwd=copy)
 
-        self.assertIn("## Install and run\n\n[Download a release](https://git.example/owner/coord/", (copy / "README.md").read_text())
+        self.assertIn("\n[Download a release](https://git.example/owner/coord/", (copy / "README.md").read_text())
         clients.succeed("go", "vet", "./...", cwd=copy / "docs/examples/go")
         self.assertIn("module git.example/owner/coord/libcoord/go\n", (copy / "libcoord/go/go.mod").read_text())
         rendered = clients.succeed(helm, "template", "coord", copy / "tools/container/chart", "-n", "coord")
