@@ -225,7 +225,8 @@ class FastApi(InPython, manual.Page):
     def install(self, folder):
         (folder / "shop.py").write_text(SHOP_PY + SHOP_ASYNC_PY)
         (folder / "app.py").write_text(self.block(folder, "FastAPI", "python"))
-        return sys.executable, "-m", "uvicorn", "--port", folder.name, "--workers", "2", "app:app"
+        patience = "--timeout-worker-healthcheck", "60"  # on a busy machine, a worker needs over 5 s to start
+        return sys.executable, "-m", "uvicorn", "--port", folder.name, "--workers", "2", *patience, "app:app"
 
 
 class WithGateway(Deploys):
