@@ -29,16 +29,22 @@ static int64_t days_before(int64_t year, int64_t month)
            leap_years_through(month > 2 ? year : year - 1) - leap_years_through(FIRST_YEAR - 1);
 }
 
-void timestamp_format(int64_t unix_ms, char ret[TIMESTAMP_BYTES])
+struct timestamp_date timestamp_date(int64_t unix_ms)
 {
     CHECK(unix_ms >= 0 && unix_ms <= TIMESTAMP_MS_MAX);
-    int64_t days = unix_ms / DAY_MS, rest = unix_ms % DAY_MS;
-    int64_t values[FIELDS_COUNT] = {[YEAR] = FIRST_YEAR + days / 365, [MONTH] = 12};
-    while (days_before(values[YEAR], 1) > days)
-        values[YEAR]--;
-    while (values[MONTH] > 1 && days_before(values[YEAR], values[MONTH]) > days)
-        values[MONTH]--;
-    values[DAY] = days - days_before(values[YEAR], values[MONTH]) + 1;
+    int64_t days = unix_ms / DAY_MS, year = FIRST_YEAR + days / 365, month = 12;
+    while (days_before(year, 1) > days)
+        year--;
+    while (month > 1 && days_before(year, month) > days)
+        month--;
+    return (struct timestamp_date){year, month, days - days_before(year, month) + 1};
+}
+
+void timestamp_format(int64_t unix_ms, char ret[TIMESTAMP_BYTES])
+{
+    struct timestamp_date date = timestamp_date(unix_ms);
+    int64_t values[FIELDS_COUNT] = {[YEAR] = date.year, [MONTH] = date.month, [DAY] = date.day};
+    int64_t rest = unix_ms % DAY_MS;
     for (int i = MILLISECOND; i >= HOUR; i--) {
         values[i] = rest % (fields[i].max + 1);
         rest /= fields[i].max + 1;
