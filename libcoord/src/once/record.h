@@ -13,6 +13,10 @@ enum {
     ONCE_RECORD_BYTES = 256,
 };
 
+#define ONCE_NO_RECORD_TEXT                                                 \
+    "the node holds something else, and no record of a scheduled job; use " \
+    "another path, or empty the node with: coordctl put PATH ''"
+
 /* The times are Unix milliseconds. A job that has never finished has only zeros. */
 struct once_record {
     int64_t tick_ms;

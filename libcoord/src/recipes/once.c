@@ -53,10 +53,7 @@ static coord_error take_record(struct call *c, coord_error e, struct once_record
         return e;
     bool is_record = once_record_parse(slice_of(c->result.content, c->result.length), ret);
     result_clear(&c->result);
-    return is_record ? COORD_OK
-                     : fail(COORD_ERR_INVALID,
-                            "the node holds something else, and no record of a scheduled job; use "
-                            "another path, or empty the node with: coordctl put PATH ''");
+    return is_record ? COORD_OK : fail(COORD_ERR_INVALID, ONCE_NO_RECORD_TEXT);
 }
 
 static coord_error put(struct call *c, struct slice content, uint64_t if_generation)
