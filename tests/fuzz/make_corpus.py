@@ -411,6 +411,11 @@ def texts():
     for i, text in enumerate(["x:4:/a", "s:18446744073709551615:/a/b", "x:0:/", "x:1:/a:b", "x:01:/a",
                               "y:1:/a", "x:1:"]):
         save("sequencer", f"text{i}", f"{'0123456789abcdef' * 2}:{i}:{text}".encode())
+    for i, text in enumerate(["0 3 * * *", "@weekly", "*/7 1-9/4,22 13 JAN-mar fri", "0 0 29 2 */7", "0 0 30 2 *", "5/0 * * * * *"]):
+        save("cron", f"text{i}", text.encode())
+    save("job_record", "record",
+         b'{"tick":"2024-10","called":"2024-10","finished":"2024-10","host":"a","began":"2024-10","next":"2024-12","last":'
+         b'{"tick":"2024-11","started":"2024-11","host":"b","token":"7","tries":2,"failed_ticks":0,"exit_code":null}}')
     save("once_record", "record",
          b'{"tick":"2024-10-03","called":"2024-10-03T02:00+02:00","finished":"2024-10-03T00:00:01.500Z","host":"a"}')
     for i, text in enumerate(["a:1", "a:1,b:2,[::1]:7400", "127.0.0.1:65535", "unix:/tmp/s",
