@@ -116,7 +116,7 @@ def image(release: Release, folder: pathlib.Path) -> None:
     script = f"""PATH=$PATH:/usr/sbin; ip link set lo up; mount --rbind /dev root/dev
         {inside} {shlex.join(config["Cmd"])} >server.log 2>&1 &
         timeout {READY_S} sh -c 'until grep -qsx ready server.log; do sleep 0.1; done' || cat server.log
-        {inside} coordctl lock /jobs/report -- coordctl locks"""
+        {inside} coordctl lock --once-at @daily --zone Europe/Berlin /jobs/report -- coordctl locks"""
     _expect("/jobs/report", folder, "unshare", *([] if is_root else ["--map-root-user"]), "--net", "--pid", "--kill-child",
             "--mount-proc=root/proc", "sh", "-ec", script)
 
