@@ -506,3 +506,24 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordNoFailureTolerated"}', value: 1}]
+
+  - name: one of two scheduled jobs is in trouble
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_trouble{path="/jobs/a"}', values: 0+0x20}
+      - {series: 'coord_job_trouble{path="/jobs/b"}', values: 0+0x19 1}
+      - {series: 'coord_job_list_timestamp_seconds{path="/jobs"}', values: 300+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordJobInTrouble"}', value: 1}]
+
+  - name: the list of jobs is no longer renewed
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_trouble{path="/jobs/a"}', values: 0+0x20}
+      - {series: 'coord_job_list_timestamp_seconds{path="/jobs"}', values: 299+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]

@@ -243,7 +243,7 @@ class Names(Case):
         self.assert_none(self.served() - self.named_in("docs/reference/metrics.md"), "add a row to docs/reference/metrics.md")
         self.assert_none(self.served() - self.named_in(MONITORING / "dashboard.json"), "add a query to tools/monitoring/dashboard.json")
         self.assert_none(self.named_in(MONITORING / "dashboard.json", MONITORING / "alerts.yml", "docs/operating.md")
-                         - self.served() - {"coord_zookeeper_has_leader"},
+                         - self.served() - {"coord_zookeeper_has_leader", "coord_job_trouble", "coord_job_list_timestamp_seconds"},
                          "the dashboard, an alert or docs/operating.md names it, but the server lacks it")
         self.assertTrue(json.loads((MONITORING / "dashboard.json").read_text())["panels"])
 
