@@ -7,10 +7,12 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import sys
 
+import yaml
 from support import cell, clients, gateways, manual, package, registries, replicas
 
 import coord
@@ -114,13 +116,30 @@ class Shell(Page):
     def setUp(self):
         super().setUp()
         self.names.update({"a:7400,b:7400,c:7400": self.cell.endpoints, "/usr/bin": cell.BIN, "/usr/local/bin/report": "echo reported"})
+        self.names["--once-at '0 3 * * *'"] = "--once-at '0 3 29 2 *'"  # so that no tick begins during a test
+        self.names["@daily"] = "@yearly"
 
     def test_the_commands(self):
-        said = self.follow("Scheduled jobs")
-        self.assertEqual(("not again" in said, "once a month" in said), (False, True))
+        self.assertNotIn("not again", self.follow("Scheduled jobs"))
+        self.follow("Pause a job")
+
+    def test_a_skipped_tick_leaves_the_file(self):
+        self.program("dump", "echo dumped")
+        for _ in range(2):
+            self.follow("Redirections and background steps")
+            self.assertEqual((self.folder / "file").read_text(), "dumped\n")
 
     def test_cron(self):
-        line = self.documented("Scheduled jobs", "crontab").replace("0 3 * * * ", "")
+        lines = re.sub(r"(?m)^0 \d \* \* \* ", "", self.documented("Scheduled jobs", "crontab"))
+        self.assertEqual([self._script(lines) for _ in range(2)], ["reported\n", ""])
+        self.cell.ctl("lock", "--once-at=@yearly", "/jobs/other", "--", "false")
+        self.assertRegex(self._script(lines), "/jobs/other +failed")
+
+    def test_the_command_of_the_cronjob(self):
+        spec = yaml.safe_load(self.documented("A Kubernetes CronJob", "yaml"))["spec"]
+        (container,) = spec["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+        line = shlex.join(container["command"] + container["args"])
+        self.assertIn(f"--once-at '{spec['schedule']}' --zone {spec['timeZone']} ", line)
         self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
 
     def test_a_systemd_timer(self):
@@ -130,6 +149,16 @@ class Shell(Page):
         self.assertEqual(clients.succeed("systemd-analyze", "verify", "--man=no", self.folder / "report.timer"), "")
         line = " ".join(re.findall(r"(?m)^(?:Environment|ExecStart)=(.*)", service))
         self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
+
+
+class Collector(manual.Page):
+    PAGE = "reference/job-list.md"
+
+    def test_trouble_reaches_the_file(self):
+        self.scene(cell.Cell(1)).ctl("lock", "--once-at=@yearly", "/jobs/report", "--", "false")
+        self.names["/var/lib/prometheus/node-exporter"] = str(self.folder)
+        self.follow("Prometheus")
+        self.assertIn('coord_job_trouble{path="/jobs/report"} 1\n', (self.folder / "jobs.prom").read_text())
 
 
 class Python(Page):
@@ -143,6 +172,11 @@ class Python(Page):
         self.write("main.py", self.documented("APScheduler", "python"), {"hour=3": 'second="*"', "24 * 3600": "3"})
         self.runs_once_per_tick(sys.executable, "main.py", PYTHONPATH=self.path)
 
+    def test_an_uneven_schedule(self):
+        self.write("main.py", self.documented("An uneven schedule", "python"),
+                   {'hour="9,17"': 'second="*/3"', "hours=1": "minutes=1", "(report, trigger)": '(report, "cron", second="*")'})
+        self.runs_once_per_tick(sys.executable, "main.py", PYTHONPATH=self.path)
+
     def test_celery_beat(self):
         self.write("jobs.py", self.documented("Celery beat", "python"),
                    {"crontab(hour=3, minute=0)": "crontab(hour=3, minute=0) and 1", "24 * 3600": "3"})
@@ -153,12 +187,21 @@ class Python(Page):
 
 
 class JavaScript(Page):
-    def test_node_cron(self):
+    def setUp(self):
+        super().setUp()
         folder = registries.fetched("schedulers-js", HERE.glob("package*.json"), "npm", "ci", "--ignore-scripts", "--no-audit",
                                     "--no-fund", "--no-update-notifier")
         shutil.copytree(folder, self.folder, dirs_exist_ok=True)
         shutil.copytree(clients.ROOT / "libcoord/js", self.folder / "node_modules/coord-client")
         self.write("reports.js", REPORTS_JS)
+
+    def test_an_uneven_schedule(self):
+        text = self.documented("An uneven schedule", "js")
+        late_replica = text.splitlines()[-1].replace("cell.once(", "setTimeout(cell.once.bind(cell), 1500, ")
+        self.write("main.js", text + late_replica, {"0 0 9,17": "*/3 * *"})
+        self.runs_once_per_tick("node", "main.js", **self.gateway())
+
+    def test_node_cron(self):
         self.write("main.js", self.documented("node-cron", "js"), {**EVERY_SECOND, "24 * 3600": "3"})
         self.runs_once_per_tick("node", "main.js", **self.gateway())
 
