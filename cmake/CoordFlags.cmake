@@ -14,11 +14,16 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 include(CheckPIESupported)
 check_pie_supported(LANGUAGES C)
 
-if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
-    set(CMAKE_BUILD_TYPE Debug CACHE STRING "Debug or RelWithDebInfo" FORCE)
+# The default is the build of the preset `release`. A build type would override an -O option in CFLAGS.
+set(requested_build_type "${CMAKE_BUILD_TYPE}")
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES
+   AND NOT CMAKE_C_FLAGS MATCHES "(^| )-O")
+    set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "RelWithDebInfo, Release, MinSizeRel, Debug or None" FORCE)
 endif()
 set(CMAKE_C_FLAGS_DEBUG "-O0 -g3")
 # No NDEBUG: what is checked in a test is checked in production.
+string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}")
+string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_MINSIZEREL "${CMAKE_C_FLAGS_MINSIZEREL}")
 set(COORD_DEBUG_INFO -g1 CACHE STRING "-g1: functions and lines; -g: variables too, but slower to build")
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 ${COORD_DEBUG_INFO}")
 if(COORD_SANITIZE) # the build takes longer than the tests
@@ -62,13 +67,25 @@ if(COORD_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
 endif()
 
 # On for the tests with the gcc of Debian 12 and 13. Another compiler may know more warnings, and at
-# -O1 gcc warns of impossible paths.
+# -O1 gcc warns of impossible paths. Off with BUILD_TESTING, because a packager brings other flags.
 set(werror_default OFF)
-if(COORD_TESTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo"
+if(COORD_TESTS AND NOT BUILD_TESTING AND requested_build_type STREQUAL "RelWithDebInfo"
    AND "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^GNU (12|14)\\.")
     set(werror_default ON)
 endif()
 option(COORD_WERROR "Warnings are errors" ${werror_default})
+
+# Hardening that a distribution, its compiler or a parent project has chosen stays as it is. A second
+# definition of _FORTIFY_SOURCE would lower its level, or cause a warning in every file.
+string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+get_directory_property(parent_options COMPILE_OPTIONS)
+get_directory_property(parent_definitions COMPILE_DEFINITIONS)
+set(given_flags "${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${build_type}} ${parent_options} ${parent_definitions}")
+execute_process(COMMAND ${CMAKE_C_COMPILER} -O2 -dM -E -x c /dev/null OUTPUT_VARIABLE predefined ERROR_QUIET)
+set(stack_protector -fstack-protector-strong)
+if(given_flags MATCHES "-fstack-protector-all")
+    set(stack_protector "")
+endif()
 
 add_library(coord_flags INTERFACE)
 target_compile_options(coord_flags INTERFACE
@@ -81,7 +98,7 @@ target_compile_options(coord_flags INTERFACE
     -Wconversion -Wno-sign-conversion
     -Wvla -Wundef -Wwrite-strings -Wpointer-arith -Wformat=2
     -fno-omit-frame-pointer # whole stacks in sanitizer reports and profiles
-    -fstack-protector-strong)
+    ${stack_protector})
 target_include_directories(coord_flags INTERFACE ${PROJECT_SOURCE_DIR})
 # Generated headers are not ours to mend, hence SYSTEM.
 target_include_directories(coord_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/proto)
@@ -92,10 +109,10 @@ if(COORD_SANITIZE)
     add_compile_options(-fsanitize=${COORD_SANITIZE} -fno-sanitize-recover=all
                         -fno-omit-frame-pointer)
     add_link_options(-fsanitize=${COORD_SANITIZE})
-else()
+elseif(NOT given_flags MATCHES "_FORTIFY_SOURCE" AND NOT predefined MATCHES "_FORTIFY_SOURCE [2-9]")
     # Needs optimisation, and blinds the sanitizers.
     target_compile_options(coord_flags INTERFACE
-        $<$<CONFIG:RelWithDebInfo>:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2>)
+        $<$<CONFIG:RelWithDebInfo,Release,MinSizeRel>:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2>)
 endif()
 
 if(COORD_FUZZ)
