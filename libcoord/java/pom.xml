@@ -18,6 +18,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <coord.build>${project.basedir}/../../build</coord.build>
   </properties>
 
   <!-- These versions, also of the plugins, are Debian 12's, so the build works offline there. -->
@@ -36,6 +37,19 @@
   </dependencies>
 
   <build>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <artifactId>maven-surefire-plugin</artifactId>
+          <configuration>
+            <!-- The test cell finds the programs of a build in this checkout. COORD_BIN overrides that. -->
+            <environmentVariables>
+              <PATH>${coord.build}/test/bin:${coord.build}/bin:${coord.build}/release/bin:${coord.build}/demo/bin:${env.PATH}</PATH>
+            </environmentVariables>
+          </configuration>
+        </plugin>
+      </plugins>
+    </pluginManagement>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>

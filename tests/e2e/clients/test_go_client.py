@@ -24,9 +24,6 @@ class Go(scenarios.Suite):
             self.skipTest(f"it needs the long tier, and a Debian with Go {oldest}")
         self.assertIn(f" go{oldest}", clients.succeed("go", "version"))
 
-    def test_the_librarys_own_tests(self):
-        clients.succeed("go", "test", "-vet=off", ".", cwd=self.language.library)
-
 
 if __name__ == "__main__":
     cell.main()

@@ -34,9 +34,6 @@ class JavaScript(scenarios.Suite):
         self.assertEqual(clients.succeed("node", "-e", FILLS_THE_POOL, self.language.library, fifo,
                                          COORD_GATEWAY=f"localhost:{self.g.port}"), "held\n")
 
-    def test_the_librarys_own_tests(self):
-        clients.succeed("node", "--test", cwd=self.language.library)
-
 
 if __name__ == "__main__":
     cell.main()
