@@ -5,21 +5,40 @@ import { childOf, link, parentOf, views } from "./views.js";
 
 const REFRESH_MS = 1000;
 const $ = (selector) => document.querySelector(selector);
-const main = $("main"), dialog = $("dialog");
-const state = { view: "overview", query: {}, pulse: null, samples: [], root: "/", writable: false, paused: false };
-let drawings = 0, drawnHash = null, drawnView = null, pending = null;
+const main = $("main"),
+  dialog = $("dialog");
+const state = {
+  view: "overview",
+  query: {},
+  pulse: null,
+  samples: [],
+  root: "/",
+  writable: false,
+  paused: false,
+};
+let drawings = 0,
+  drawnHash = null,
+  drawnView = null,
+  pending = null;
 
 // Ids and generations above 2^53 stay exact, as strings.
 const exact = (_, value, context) =>
-  (typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? context?.source ?? value : value);
+  typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? (context?.source ?? value) : value;
 
 async function get(route, query = {}, options = {}) {
-  const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
+  const given = new URLSearchParams(
+    Object.entries(query).filter(([, value]) => value !== undefined),
+  );
   const response = await fetch(`api/${route}?${given}`, options).catch(() => {
-    throw new Error("The console has stopped. Start it again with 'coordctl console', and open the new address.");
+    throw new Error(
+      "The console has stopped. Start it again with 'coordctl console', and open the new address.",
+    );
   });
   const text = await response.text();
-  const answer = response.headers.get("Content-Type") === "application/json" ? JSON.parse(text, exact) : { text };
+  const answer =
+    response.headers.get("Content-Type") === "application/json"
+      ? JSON.parse(text, exact)
+      : { text };
   if (!response.ok) throw new Error(visible(answer.text));
   return answer;
 }
@@ -39,23 +58,34 @@ function showHealth(tone, text) {
 async function fetchSample() {
   Object.assign(state, await get("pulse"));
   const { status, findings, rates, time_ms: at } = state.pulse;
-  if (rates) state.samples = [...state.samples.filter((s) => at - s.at < CHART_MS_MAX), { at, ...rates }];
+  if (rates)
+    state.samples = [...state.samples.filter((s) => at - s.at < CHART_MS_MAX), { at, ...rates }];
   if (!status) showHealth("bad", "unreachable");
   else if (!status.leader) showHealth("bad", "no leader");
-  else if (findings.length) showHealth(findings[0].severity === "critical" ? "bad" : "warn", plural(findings.length, "finding"));
+  else if (findings.length)
+    showHealth(
+      findings[0].severity === "critical" ? "bad" : "warn",
+      plural(findings.length, "finding"),
+    );
   else showHealth("good", "healthy");
   if (status) $("#cell").textContent = visible(status.name);
   document.title = `${$("#cell").textContent} · Coord`;
-  $("#mode").textContent = state.writable ? "This console may write." : "Read-only. Start it with --write to edit.";
+  $("#mode").textContent = state.writable
+    ? "This console may write."
+    : "Read-only. Start it with --write to edit.";
   showTrouble(visible(state.pulse.missing));
 }
 
 // An answer that a later one has overtaken is dropped.
 async function draw() {
-  const own = ++drawings, hash = location.hash;
-  const elements = await Promise.resolve(views[state.view](state, get)).catch((error) => [h("p.empty", error.message)]);
+  const own = ++drawings,
+    hash = location.hash;
+  const elements = await Promise.resolve(views[state.view](state, get)).catch((error) => [
+    h("p.empty", error.message),
+  ]);
   if (own !== drawings) return;
-  const hadFocus = main.contains(document.activeElement), hasMoved = hash !== drawnHash;
+  const hadFocus = main.contains(document.activeElement),
+    hasMoved = hash !== drawnHash;
   if (state.view !== drawnView) main.replaceChildren();
   update(main, elements);
   [drawnHash, drawnView] = [hash, state.view];
@@ -80,7 +110,7 @@ async function refresh() {
   setTimeout(refresh, Math.max(REFRESH_MS / 4, began + REFRESH_MS - performance.now()));
 }
 
-function route() {
+function navigate() {
   const [view, query] = location.hash.slice(1).split("?");
   state.view = Object.hasOwn(views, view) ? view : "overview";
   state.query = Object.fromEntries([...new URLSearchParams(query)].filter(([, value]) => value));
@@ -92,9 +122,15 @@ function route() {
 // ---- writing ----
 
 function ask(request) {
-  const { route, path, generation } = request, fields = dialog.querySelector("form").elements;
+  const { route, path, generation } = request,
+    fields = dialog.querySelector("form").elements;
   const verb = { put: generation ? "Save" : "Create", delete: "Delete", revoke: "Revoke" }[route];
-  const question = { Save: "Edit", Create: "New node in", Delete: "Delete", Revoke: "Take the lock from the holder of" }[verb];
+  const question = {
+    Save: "Edit",
+    Create: "New node in",
+    Delete: "Delete",
+    Revoke: "Take the lock from the holder of",
+  }[verb];
   pending = request;
   $("#question").textContent = `${question} ${visible(path)}`;
   $("dialog .primary").textContent = verb;
@@ -110,13 +146,18 @@ async function send(fields) {
   const { route, generation, sequencer } = pending;
   const path = generation === 0 ? childOf(pending.path, fields.name.value) : pending.path;
   try {
-    await get(route, { path, generation }, { method: "POST", body: sequencer ?? fields.content.value });
+    await get(
+      route,
+      { path, generation },
+      { method: "POST", body: sequencer ?? fields.content.value },
+    );
   } catch (error) {
     $("dialog [role=alert]").textContent = error.message;
     return;
   }
   dialog.close();
-  if (route !== "revoke") location.hash = link("tree", { path: route === "delete" ? parentOf(path) : path });
+  if (route !== "revoke")
+    location.hash = link("tree", { path: route === "delete" ? parentOf(path) : path });
   draw();
 }
 
@@ -148,7 +189,10 @@ addEventListener("submit", (event) => {
   event.preventDefault();
   if (dialog.contains(event.target)) return send(event.target.elements);
   const { name, value } = event.target.elements[0];
-  location.hash = link(state.view, name === "from" ? { path: state.folder, from: value } : { path: value.replace(/(.)\/$/, "$1") });
+  location.hash = link(
+    state.view,
+    name === "from" ? { path: state.folder, from: value } : { path: value.replace(/(.)\/$/, "$1") },
+  );
 });
 
 addEventListener("keydown", (event) => {
@@ -160,21 +204,30 @@ addEventListener("keydown", (event) => {
   const inTree = state.view === "tree" && !event.target.matches("pre");
   const inRows = inTree || event.target.matches("[data-row]"); // elsewhere the arrows scroll
   const view = Object.keys(views)[event.key - 1];
-  const act = view ? () => { location.hash = view; main.focus({ preventScroll: true }); } : {
-    "/": () => { const input = main.querySelector("input"); input?.focus(); input?.select(); },
-    p: togglePause,
-    j: () => moveFocus(1),
-    k: () => moveFocus(-1),
-    ArrowDown: inRows && (() => moveFocus(1)),
-    ArrowUp: inRows && (() => moveFocus(-1)),
-    ArrowRight: inTree && (() => event.target.closest("[data-row]")?.click()),
-    ArrowLeft: inTree && leaveFolder,
-  }[event.key];
+  const act = view
+    ? () => {
+        location.hash = view;
+        main.focus({ preventScroll: true });
+      }
+    : {
+        "/": () => {
+          const input = main.querySelector("input");
+          input?.focus();
+          input?.select();
+        },
+        p: togglePause,
+        j: () => moveFocus(1),
+        k: () => moveFocus(-1),
+        ArrowDown: inRows && (() => moveFocus(1)),
+        ArrowUp: inRows && (() => moveFocus(-1)),
+        ArrowRight: inTree && (() => event.target.closest("[data-row]")?.click()),
+        ArrowLeft: inTree && leaveFolder,
+      }[event.key];
   if (!act) return;
   event.preventDefault();
   act();
 });
 
-addEventListener("hashchange", route);
-route();
+addEventListener("hashchange", navigate);
+navigate();
 refresh();

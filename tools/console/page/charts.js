@@ -2,7 +2,10 @@
 import { h, span } from "./dom.js";
 
 export const CHART_MS_MAX = 300000; // older samples are dropped
-const CHART_MS_MIN = 30000, GAP_MS = 6000, WIDTH = 600, HEIGHT = 100;
+const CHART_MS_MIN = 30000,
+  GAP_MS = 6000,
+  WIDTH = 600,
+  HEIGHT = 100;
 
 export const legend = (colour, text) => h(`span.legend.${colour}`, text);
 
@@ -26,8 +29,11 @@ function runs(samples, value) {
 
 // Each of `series` is {label, colour, value}; value(sample) may be null.
 export function chart(title, samples, series, format) {
-  const end = samples.at(-1)?.at ?? 0, length = Math.max(CHART_MS_MIN, end - (samples[0]?.at ?? 0));
-  const top = roundUp(Math.max(2, ...samples.flatMap((s) => series.map(({ value }) => value(s) ?? 0))));
+  const end = samples.at(-1)?.at ?? 0,
+    length = Math.max(CHART_MS_MIN, end - (samples[0]?.at ?? 0));
+  const top = roundUp(
+    Math.max(2, ...samples.flatMap((s) => series.map(({ value }) => value(s) ?? 0))),
+  );
   const x = (s) => (WIDTH * (1 - (end - s.at) / length)).toFixed(1);
   const latest = ({ label, value }) => {
     const now = samples.length ? value(samples.at(-1)) : null;
@@ -35,21 +41,52 @@ export function chart(title, samples, series, format) {
   };
   const paths = series.map(({ colour, value }) => {
     const all = runs(samples, value);
-    const line = (run) => `M${run.map((s) => `${x(s)} ${(HEIGHT * (1 - value(s) / top)).toFixed(1)}`).join("L")}h0`;
-    return [h(`path.area.${colour}`, { d: all.map((run) => `${line(run)}V${HEIGHT}H${x(run[0])}Z`).join("") }),
-            h(`path.line.${colour}`, { d: all.map(line).join("") })];
+    const line = (run) =>
+      `M${run.map((s) => `${x(s)} ${(HEIGHT * (1 - value(s) / top)).toFixed(1)}`).join("L")}h0`;
+    return [
+      h(`path.area.${colour}`, {
+        d: all.map((run) => `${line(run)}V${HEIGHT}H${x(run[0])}Z`).join(""),
+      }),
+      h(`path.line.${colour}`, { d: all.map(line).join("") }),
+    ];
   });
-  return h("section.card",
-    h("div.head", h("h2", title), h("span.legends", series.map((s) => legend(s.colour, latest(s))))),
-    h("div.chart",
-      h("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img",
-                 "aria-label": `${title}: ${series.map(latest).join(", ")}` },
-        h("path.grid", { d: [0, HEIGHT / 2, HEIGHT].map((y) => `M0 ${y}H${WIDTH}`).join("") }), paths),
-      [1, 0.5, 0].map((share) => h("span", { style: `top: ${100 - 100 * share}%` }, share ? format(top * share) : "0"))),
-    h("div.axis", h("span", `${span(length)} ago`), h("span", "now")));
+  return h(
+    "section.card",
+    h(
+      "div.head",
+      h("h2", title),
+      h(
+        "span.legends",
+        series.map((s) => legend(s.colour, latest(s))),
+      ),
+    ),
+    h(
+      "div.chart",
+      h(
+        "svg",
+        {
+          viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
+          preserveAspectRatio: "none",
+          role: "img",
+          "aria-label": `${title}: ${series.map(latest).join(", ")}`,
+        },
+        h("path.grid", { d: [0, HEIGHT / 2, HEIGHT].map((y) => `M0 ${y}H${WIDTH}`).join("") }),
+        paths,
+      ),
+      [1, 0.5, 0].map((share) =>
+        h("span", { style: `top: ${100 - 100 * share}%` }, share ? format(top * share) : "0"),
+      ),
+    ),
+    h("div.axis", h("span", `${span(length)} ago`), h("span", "now")),
+  );
 }
 
 // Each of `parts` is [colour, value]; `whole` is the value that fills the bar.
 export const bar = (parts, whole, label) =>
-  h("div.bar", { role: "img", "aria-label": label, title: label },
-    parts.map(([colour, value]) => h(`i.${colour}`, { style: `width: ${(100 * value / (whole || 1)).toFixed(1)}%` })));
+  h(
+    "div.bar",
+    { role: "img", "aria-label": label, title: label },
+    parts.map(([colour, value]) =>
+      h(`i.${colour}`, { style: `width: ${((100 * value) / (whole || 1)).toFixed(1)}%` }),
+    ),
+  );

@@ -2,7 +2,9 @@
 import { bar, chart, legend } from "./charts.js";
 import { bytes, h, micros, name, number, plural, span, time, visible } from "./dom.js";
 
-const CLAIMS_SHOWN_MAX = 12, CHANGES_KEPT_MAX = 300, CHANGES_FETCHED_MAX = 200;
+const CLAIMS_SHOWN_MAX = 12,
+  CHANGES_KEPT_MAX = 300,
+  CHANGES_FETCHED_MAX = 200;
 
 export const link = (view, query = {}) =>
   `#${view}?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`;
@@ -11,183 +13,437 @@ export const childOf = (path, child) => `${path === "/" ? "" : path}/${child}`;
 
 const pill = (tone, text) => h(`span.pill.${tone}`, text);
 const empty = (text) => h("p.empty", text);
-const card = (title, extras, ...body) => h("section.card", h("div.head", h("h2", title), extras), body);
-const facts = (pairs) => h("dl", pairs.filter(Boolean).map(([term, value]) => [h("dt", term), h("dd", value)]));
+const card = (title, extras, ...body) =>
+  h("section.card", h("div.head", h("h2", title), extras), body);
+const facts = (pairs) =>
+  h(
+    "dl",
+    pairs.filter(Boolean).map(([term, value]) => [h("dt", term), h("dd", value)]),
+  );
 const pathLink = (path) => h("a", { href: link("tree", { path }), "data-row": "" }, name(path));
 const process = (who) => `${visible(who.host)} · pid ${who.pid}`;
-const action = (label, data) => h("button", { "data-action": data.route, "data-json": JSON.stringify(data) }, label);
+const action = (label, data) =>
+  h("button", { "data-action": data.route, "data-json": JSON.stringify(data) }, label);
 const search = (label, field, value) =>
-  h("form", { role: "search" }, h("input", { name: field, value, placeholder: label, "aria-label": label,
-                                             autocomplete: "off", spellcheck: "false" }));
-const pager = (first, next) => (first || next) && h("div.buttons",
-  first ? h("a", { href: first }, "First page") : null, next ? h("a", { href: next }, "Next page →") : null) || null;
+  h(
+    "form",
+    { role: "search" },
+    h("input", {
+      name: field,
+      value,
+      placeholder: label,
+      "aria-label": label,
+      autocomplete: "off",
+      spellcheck: "false",
+    }),
+  );
+const pager = (first, next) =>
+  ((first || next) &&
+    h(
+      "div.buttons",
+      first ? h("a", { href: first }, "First page") : null,
+      next ? h("a", { href: next }, "Next page →") : null,
+    )) ||
+  null;
 
 function table(titles, rows, none) {
   if (!rows.length) return empty(none);
-  return h("div.scroll", h("table", h("thead", h("tr", titles.map((title) => h("th", title)))),
-                           h("tbody", rows.map((cells) => h("tr", cells.map((cell) => h("td", cell)))))));
+  return h(
+    "div.scroll",
+    h(
+      "table",
+      h(
+        "thead",
+        h(
+          "tr",
+          titles.map((title) => h("th", title)),
+        ),
+      ),
+      h(
+        "tbody",
+        rows.map((cells) =>
+          h(
+            "tr",
+            cells.map((cell) => h("td", cell)),
+          ),
+        ),
+      ),
+    ),
+  );
 }
 
 function content(node) {
-  if (node.content_base64 !== undefined) return [h("p.dim", "Binary, shown as base64:"), h("pre", { tabindex: 0 }, node.content_base64)];
-  return node.content === "" ? empty("The value is empty.") : h("pre", { tabindex: 0 }, visible(node.content));
+  if (node.content_base64 !== undefined)
+    return [h("p.dim", "Binary, shown as base64:"), h("pre", { tabindex: 0 }, node.content_base64)];
+  return node.content === ""
+    ? empty("The value is empty.")
+    : h("pre", { tabindex: 0 }, visible(node.content));
 }
 
 // ---- locks ----
 
 function claims(list, count, holds, now, verb) {
-  const shown = list.slice(0, CLAIMS_SHOWN_MAX).map((c, i) => h(holds ? "li.holder" : "li.waiter",
-    holds ? null : `${i + 1}. `, c.kept ? `kept by ${visible(c.principal)}` : process(c),
-    h("small", `${verb}${c.mode === "shared" ? " shared" : ""} for ${span(now - c.since_ms)} · session ${c.session}`,
-      c.revoking && " · revoking", c.kept && ` · until ${time(c.until_ms)} ${visible(c.note)}`)));
+  const shown = list
+    .slice(0, CLAIMS_SHOWN_MAX)
+    .map((c, i) =>
+      h(
+        holds ? "li.holder" : "li.waiter",
+        holds ? null : `${i + 1}. `,
+        c.kept ? `kept by ${visible(c.principal)}` : process(c),
+        h(
+          "small",
+          `${verb}${c.mode === "shared" ? " shared" : ""} for ${span(now - c.since_ms)} · session ${c.session}`,
+          c.revoking && " · revoking",
+          c.kept && ` · until ${time(c.until_ms)} ${visible(c.note)}`,
+        ),
+      ),
+    );
   return [shown, count > shown.length && h("li", `and ${number(count - shown.length)} more`)];
 }
 
 function lock(state, l, isElection) {
-  const now = state.pulse.time_ms, isExclusive = l.holders[0]?.mode === "exclusive";
-  return h("div.lock",
-    h("div.head", pathLink(l.path),
+  const now = state.pulse.time_ms,
+    isExclusive = l.holders[0]?.mode === "exclusive";
+  return h(
+    "div.lock",
+    h(
+      "div.head",
+      pathLink(l.path),
       l.delay_left_ms > 0 && pill("warn", `delayed for ${span(l.delay_left_ms)}`),
-      l.waiters_count > 0 && pill("warn", isElection ? plural(l.waiters_count, "candidate") : `${number(l.waiters_count)} waiting`),
-      state.writable && isExclusive && action("Revoke", { route: "revoke", path: l.path, sequencer: l.sequencer })),
+      l.waiters_count > 0 &&
+        pill(
+          "warn",
+          isElection ? plural(l.waiters_count, "candidate") : `${number(l.waiters_count)} waiting`,
+        ),
+      state.writable &&
+        isExclusive &&
+        action("Revoke", { route: "revoke", path: l.path, sequencer: l.sequencer }),
+    ),
     isElection && content(l),
-    h("ul.queue", claims(l.holders, l.holders_count, true, now, isElection ? "leads" : "holds"),
-      claims(l.waiters, l.waiters_count, false, now, "waits")));
+    h(
+      "ul.queue",
+      claims(l.holders, l.holders_count, true, now, isElection ? "leads" : "holds"),
+      claims(l.waiters, l.waiters_count, false, now, "waits"),
+    ),
+  );
 }
 
 const lockList = (view, title, none) => async (state, get) => {
-  const path = state.query.path ?? state.root, { after } = state.query;
+  const path = state.query.path ?? state.root,
+    { after } = state.query;
   const page = await get(view, { path, after }).catch((error) => ({ locks: [], error }));
-  return [card(title, search("Below path", "path", path),
-    page.locks.length ? page.locks.map((l) => lock(state, l, view === "elections"))
-                      : empty(page.error?.message ?? (page.next ? "None on this page." : none)),
-    pager(after && link(view, { path }), page.next && link(view, { path, after: page.next })))];
+  return [
+    card(
+      title,
+      search("Below path", "path", path),
+      page.locks.length
+        ? page.locks.map((l) => lock(state, l, view === "elections"))
+        : empty(page.error?.message ?? (page.next ? "None on this page." : none)),
+      pager(after && link(view, { path }), page.next && link(view, { path, after: page.next })),
+    ),
+  ];
 };
 
 // ---- overview ----
 
 function member(pulse, m) {
   const machine = pulse.machines.find(({ id }) => id === m.id) ?? {};
-  const tone = { leader: "warn", follower: "good", learner: "info", unreachable: "bad", quarantined: "bad" }[m.role];
-  return h(`section.card.member${tone ? `.${m.role}` : ""}`,
+  const tone = {
+    leader: "warn",
+    follower: "good",
+    learner: "info",
+    unreachable: "bad",
+    quarantined: "bad",
+  }[m.role];
+  return h(
+    `section.card.member${tone ? `.${m.role}` : ""}`,
     h("div.head", h("h2", `Member ${m.id}`), pill(tone ?? "info", m.role)),
     h("div.dim.name", visible(m.address), m.zone ? ` · ${visible(m.zone)}` : null),
-    m.pid === null ? h("p.bad-text", m.unreached) : facts([
-      ["Lag", machine.behind === undefined ? "–" : machine.behind ? plural(machine.behind, "slot") : "in sync"],
-      ["Commit", machine.sync_us ? micros(machine.sync_us) : "–"],
-      ["Disk free", machine.disk_bytes ? bytes(machine.disk_free_bytes) : "–"]]));
+    m.pid === null
+      ? h("p.bad-text", m.unreached)
+      : facts([
+          [
+            "Lag",
+            machine.behind === undefined
+              ? "–"
+              : machine.behind
+                ? plural(machine.behind, "slot")
+                : "in sync",
+          ],
+          ["Commit", machine.sync_us ? micros(machine.sync_us) : "–"],
+          ["Disk free", machine.disk_bytes ? bytes(machine.disk_free_bytes) : "–"],
+        ]),
+  );
 }
 
 function busiest(title, column, entries, label) {
-  return card(title, null, table([column, "", "Requests/s"], entries.slice(0, 6).map((e) =>
-    [label(e), bar([["teal", e.requests_per_s]], entries[0].requests_per_s, "share"), number(e.requests_per_s)]), "No requests lately."));
+  return card(
+    title,
+    null,
+    table(
+      [column, "", "Requests/s"],
+      entries
+        .slice(0, 6)
+        .map((e) => [
+          label(e),
+          bar([["teal", e.requests_per_s]], entries[0].requests_per_s, "share"),
+          number(e.requests_per_s),
+        ]),
+      "No requests lately.",
+    ),
+  );
 }
 
 function slowest(writes) {
-  const parts = [["violet", "caches"], ["gold", "queue"], ["teal", "commit"], ["blue", "answer"]];
-  return card("Slowest writes of the last minute", parts.map(([colour, part]) => legend(colour, part)),
-    table(["Write", "Time", "Where it went", "Session", "Age"], writes.map((w) => [
-      [h("span.dim", `${w.op} `), w.path ? pathLink(w.path) : null], micros(w.total_us),
-      bar(parts.map(([colour, part]) => [colour, w[`${part}_us`]]), writes[0].total_us,
-          parts.map(([, part]) => `${part} ${micros(w[`${part}_us`])}`).join(", ")),
-      String(w.session || "–"), span(w.age_ms)]), "No writes in the last minute."));
+  const parts = [
+    ["violet", "caches"],
+    ["gold", "queue"],
+    ["teal", "commit"],
+    ["blue", "answer"],
+  ];
+  return card(
+    "Slowest writes of the last minute",
+    parts.map(([colour, part]) => legend(colour, part)),
+    table(
+      ["Write", "Time", "Where it went", "Session", "Age"],
+      writes.map((w) => [
+        [h("span.dim", `${w.op} `), w.path ? pathLink(w.path) : null],
+        micros(w.total_us),
+        bar(
+          parts.map(([colour, part]) => [colour, w[`${part}_us`]]),
+          writes[0].total_us,
+          parts.map(([, part]) => `${part} ${micros(w[`${part}_us`])}`).join(", "),
+        ),
+        String(w.session || "–"),
+        span(w.age_ms),
+      ]),
+      "No writes in the last minute.",
+    ),
+  );
 }
 
 function overview({ pulse, samples, ...state }) {
-  const { status, rates } = pulse, leader = status?.members.find(({ id }) => id === status.leader);
-  const tile = (label, value, format = number) => h("div", h("span.dim", label), h("b", value === undefined ? "–" : format(value)));
-  return [h("div.stack",
-    pulse.findings.length > 0 && card("Needs attention", null, pulse.findings.map((f) => h("p.finding",
-      pill(f.severity === "critical" ? "bad" : "warn", f.check), " ", visible(f.cause), h("span.dim", `Fix: ${visible(f.remedy)}`))))
-      || null,
-    h("section.card.tiles", tile("Writes/s", rates?.writes_per_s), tile("Reads/s", rates?.reads_per_s),
-      tile("Write p99", rates?.write_p99_us || undefined, micros), tile("Nodes", leader?.nodes_count),
-      tile("Sessions", leader?.sessions_count),
-      tile("Locks", leader && pulse.locks_count, (n) => number(n) + (pulse.more_locks ? "+" : "")))),
-    h("div.members", status?.members.map((m) => member(pulse, m))),
-    h("div.pair",
-      chart("Requests per second", samples, [{ label: "reads", colour: "blue", value: (s) => s.reads_per_s },
-                                             { label: "writes", colour: "teal", value: (s) => s.writes_per_s }], number),
-      chart("Write latency", samples, [{ label: "p99", colour: "gold", value: (s) => s.write_p99_us || null },
-                                       { label: "median", colour: "teal", value: (s) => s.write_p50_us || null }], micros)),
-    card("Contended locks", h("a", { href: "#locks" }, "All locks"),
-      pulse.contended_locks.length ? pulse.contended_locks.slice(0, 5).map((l) => lock({ pulse, ...state }, l, false))
-                                   : empty(pulse.more_locks ? `Nobody waits for the first ${number(pulse.locks_count)} locks.` : "Nobody waits for a lock.")),
-    h("div.pair", busiest("Busiest paths", "Path", pulse.busiest_paths, (e) => pathLink(e.path)),
-      busiest("Busiest sessions", "Session", pulse.busiest_sessions, (e) => `${e.session} · ${e.host === undefined ? "ended" : process(e)}`)),
-    slowest(pulse.slowest_writes)];
+  const { status, rates } = pulse,
+    leader = status?.members.find(({ id }) => id === status.leader);
+  const tile = (label, value, format = number) =>
+    h("div", h("span.dim", label), h("b", value === undefined ? "–" : format(value)));
+  return [
+    h(
+      "div.stack",
+      (pulse.findings.length > 0 &&
+        card(
+          "Needs attention",
+          null,
+          pulse.findings.map((f) =>
+            h(
+              "p.finding",
+              pill(f.severity === "critical" ? "bad" : "warn", f.check),
+              " ",
+              visible(f.cause),
+              h("span.dim", `Fix: ${visible(f.remedy)}`),
+            ),
+          ),
+        )) ||
+        null,
+      h(
+        "section.card.tiles",
+        tile("Writes/s", rates?.writes_per_s),
+        tile("Reads/s", rates?.reads_per_s),
+        tile("Write p99", rates?.write_p99_us || undefined, micros),
+        tile("Nodes", leader?.nodes_count),
+        tile("Sessions", leader?.sessions_count),
+        tile(
+          "Locks",
+          leader && pulse.locks_count,
+          (n) => number(n) + (pulse.more_locks ? "+" : ""),
+        ),
+      ),
+    ),
+    h(
+      "div.members",
+      status?.members.map((m) => member(pulse, m)),
+    ),
+    h(
+      "div.pair",
+      chart(
+        "Requests per second",
+        samples,
+        [
+          { label: "reads", colour: "blue", value: (s) => s.reads_per_s },
+          { label: "writes", colour: "teal", value: (s) => s.writes_per_s },
+        ],
+        number,
+      ),
+      chart(
+        "Write latency",
+        samples,
+        [
+          { label: "p99", colour: "gold", value: (s) => s.write_p99_us || null },
+          { label: "median", colour: "teal", value: (s) => s.write_p50_us || null },
+        ],
+        micros,
+      ),
+    ),
+    card(
+      "Contended locks",
+      h("a", { href: "#locks" }, "All locks"),
+      pulse.contended_locks.length
+        ? pulse.contended_locks.slice(0, 5).map((l) => lock({ pulse, ...state }, l, false))
+        : empty(
+            pulse.more_locks
+              ? `Nobody waits for the first ${number(pulse.locks_count)} locks.`
+              : "Nobody waits for a lock.",
+          ),
+    ),
+    h(
+      "div.pair",
+      busiest("Busiest paths", "Path", pulse.busiest_paths, (e) => pathLink(e.path)),
+      busiest(
+        "Busiest sessions",
+        "Session",
+        pulse.busiest_sessions,
+        (e) => `${e.session} · ${e.host === undefined ? "ended" : process(e)}`,
+      ),
+    ),
+    slowest(pulse.slowest_writes),
+  ];
 }
 
 // ---- the tree ----
 
 function crumbs(path) {
   const names = path.split("/").filter(Boolean);
-  return h("div.crumbs", h("a.mono", { href: link("tree", { path: "/" }), "aria-label": "root" }, "/"),
-    names.map((part, i) => [i > 0 && h("span.dim", "/"),
-      h("a", { href: link("tree", { path: `/${names.slice(0, i + 1).join("/")}` }) }, name(part))]));
+  return h(
+    "div.crumbs",
+    h("a.mono", { href: link("tree", { path: "/" }), "aria-label": "root" }, "/"),
+    names.map((part, i) => [
+      i > 0 && h("span.dim", "/"),
+      h("a", { href: link("tree", { path: `/${names.slice(0, i + 1).join("/")}` }) }, name(part)),
+    ]),
+  );
 }
 
 function details(state, path, node) {
   // A text area would turn CR into LF.
-  const generation = node.content_generation, isEditable = node.content !== undefined && !node.content.includes("\r");
-  return h("div.stack",
-    card("Value", state.writable && [
-      isEditable && action("Edit", { route: "put", path, generation, content: node.content }),
-      !node.ephemeral && action("New child", { route: "put", path, generation: 0 }),
-      path !== "/" && action("Delete", { route: "delete", path, generation })],
+  const generation = node.content_generation,
+    isEditable = node.content !== undefined && !node.content.includes("\r");
+  return h(
+    "div.stack",
+    card(
+      "Value",
+      state.writable && [
+        isEditable && action("Edit", { route: "put", path, generation, content: node.content }),
+        !node.ephemeral && action("New child", { route: "put", path, generation: 0 }),
+        path !== "/" && action("Delete", { route: "delete", path, generation }),
+      ],
       content(node),
-      facts([["Size", bytes(node.content_bytes)], ["Generation", String(generation)],
-             ["Modified", time(node.modified_ms)], ["Created", time(node.created_ms)],
-             node.ephemeral && ["Ephemeral", `of session ${node.owner_session}`]])),
-    node.locks.map((l) => card("Lock", null, lock(state, l, false))));
+      facts([
+        ["Size", bytes(node.content_bytes)],
+        ["Generation", String(generation)],
+        ["Modified", time(node.modified_ms)],
+        ["Created", time(node.created_ms)],
+        node.ephemeral && ["Ephemeral", `of session ${node.owner_session}`],
+      ]),
+    ),
+    node.locks.map((l) => card("Lock", null, lock(state, l, false))),
+  );
 }
 
 // A listing starts after a name. This is one that sorts just before `text`, and is a valid name.
 function justBefore(text) {
-  const letters = [...text], last = letters.pop().codePointAt(0);
-  const lower = { 0x20: "", 0x30: ".\u{10ffff}", 0xa0: "~\u{10ffff}" }[last] ?? `${String.fromCodePoint(last - 1)}\u{10ffff}`;
+  const letters = [...text],
+    last = letters.pop().codePointAt(0);
+  const lower =
+    { 0x20: "", 0x30: ".\u{10ffff}", 0xa0: "~\u{10ffff}" }[last] ??
+    `${String.fromCodePoint(last - 1)}\u{10ffff}`;
   return letters.join("") + lower;
 }
 
 // A node without children is shown among its siblings.
 async function tree(state, get) {
-  const path = state.query.path ?? state.root, { from } = state.query;
+  const path = state.query.path ?? state.root,
+    { from } = state.query;
   const node = await get("node", { path }).catch((error) => ({ error }));
   const folder = node.children_count > 0 ? path : parentOf(path);
   const after = state.query.after ?? (from && justBefore(from));
-  const page = await get("children", { path: folder, after }).catch((error) => ({ children: [], error }));
-  const rows = page.children.map((c) => h("a", {
-      href: link("tree", { path: childOf(folder, c.name), ...(c.children_count ? {} : { after: state.query.after, from }) }),
-      "data-row": "", "aria-current": childOf(folder, c.name) === path && "true" },
-    name(c.name), c.ephemeral && pill("info", "ephemeral"), c.lock !== "free" && pill("warn", "locked"),
-    h("span.dim", c.children_count ? `${number(c.children_count)} ›` : bytes(c.content_bytes))));
+  const page = await get("children", { path: folder, after }).catch((error) => ({
+    children: [],
+    error,
+  }));
+  const rows = page.children.map((c) =>
+    h(
+      "a",
+      {
+        href: link("tree", {
+          path: childOf(folder, c.name),
+          ...(c.children_count ? {} : { after: state.query.after, from }),
+        }),
+        "data-row": "",
+        "aria-current": childOf(folder, c.name) === path && "true",
+      },
+      name(c.name),
+      c.ephemeral && pill("info", "ephemeral"),
+      c.lock !== "free" && pill("warn", "locked"),
+      h("span.dim", c.children_count ? `${number(c.children_count)} ›` : bytes(c.content_bytes)),
+    ),
+  );
   state.folder = folder;
-  return [h("div.head", crumbs(path), search("Go to path", "path", path)),
-    h("div.browser",
-      card(["In ", name(folder)], search("Jump to name", "from", from ?? ""),
+  return [
+    h("div.head", crumbs(path), search("Go to path", "path", path)),
+    h(
+      "div.browser",
+      card(
+        ["In ", name(folder)],
+        search("Jump to name", "from", from ?? ""),
         h("div.children", rows.length ? rows : empty(page.error?.message ?? "No nodes here.")),
-        pager(after && link("tree", { path: folder }),
-              page.more && link("tree", { path: folder, after: page.children.at(-1)?.name }))),
-      node.error ? card("Value", null, empty(node.error.message)) : details(state, path, node))];
+        pager(
+          after && link("tree", { path: folder }),
+          page.more && link("tree", { path: folder, after: page.children.at(-1)?.name }),
+        ),
+      ),
+      node.error ? card("Value", null, empty(node.error.message)) : details(state, path, node),
+    ),
+  ];
 }
 
 // ---- sessions and changes ----
 
 async function sessions(state, get) {
-  const { after } = state.query, page = await get("sessions", { after });
-  return [card("Sessions", null,
-    table(["Session", "Process", "Principal", "Age", "Lease left", "Locks", "Waits", "Ephemerals"], page.sessions.map((s) => [
-      [`${s.session} `, s.killed && pill("bad", "killed"), s.kept && pill("info", "kept lock")], process(s), visible(s.principal),
-      span(state.pulse.time_ms - s.opened_ms), span(s.lease_left_ms),
-      number(s.locks_count), number(s.waits_count), number(s.ephemerals_count)]), "No client has a session."),
-    pager(after && link("sessions"), page.more && link("sessions", { after: page.sessions.at(-1)?.session })))];
+  const { after } = state.query,
+    page = await get("sessions", { after });
+  return [
+    card(
+      "Sessions",
+      null,
+      table(
+        ["Session", "Process", "Principal", "Age", "Lease left", "Locks", "Waits", "Ephemerals"],
+        page.sessions.map((s) => [
+          [`${s.session} `, s.killed && pill("bad", "killed"), s.kept && pill("info", "kept lock")],
+          process(s),
+          visible(s.principal),
+          span(state.pulse.time_ms - s.opened_ms),
+          span(s.lease_left_ms),
+          number(s.locks_count),
+          number(s.waits_count),
+          number(s.ephemerals_count),
+        ]),
+        "No client has a session.",
+      ),
+      pager(
+        after && link("sessions"),
+        page.more && link("sessions", { after: page.sessions.at(-1)?.session }),
+      ),
+    ),
+  ];
 }
 
 // Each round fetches at most the latest CHANGES_FETCHED_MAX revisions, and marks a gap before them.
 async function changes(state, get) {
-  const path = state.query.path ?? state.root, newest = state.pulse.status?.revision ?? 0;
+  const path = state.query.path ?? state.root,
+    newest = state.pulse.status?.revision ?? 0;
   if (state.feed?.path !== path) state.feed = { path, revision: null, events: [] };
-  const feed = state.feed, seen = feed.revision;
+  const feed = state.feed,
+    seen = feed.revision;
   const after = Math.max(seen ?? 0, newest - CHANGES_FETCHED_MAX, 0);
   const page = await get("changes", { path, after }).catch((error) => ({ error }));
   if (!page.error && feed.revision === seen) {
@@ -196,15 +452,35 @@ async function changes(state, get) {
     feed.revision = page.revision;
   }
   const tones = { created: "good", content: "info", deleted: "bad" };
-  return [card("Changes, newest first", search("Below path", "path", path),
-    page.error ? empty(page.error.message) : table(["Change", "Path", "Revision", "Time"], feed.events.map((e) => e.gap
-      ? ["", h("span.dim", "Some changes in between are not shown."), "", ""]
-      : [pill(tones[e.event] ?? "warn", e.event), pathLink(e.path), String(e.revision), time(e.time_ms)]), "No change yet."))];
+  return [
+    card(
+      "Changes, newest first",
+      search("Below path", "path", path),
+      page.error
+        ? empty(page.error.message)
+        : table(
+            ["Change", "Path", "Revision", "Time"],
+            feed.events.map((e) =>
+              e.gap
+                ? ["", h("span.dim", "Some changes in between are not shown."), "", ""]
+                : [
+                    pill(tones[e.event] ?? "warn", e.event),
+                    pathLink(e.path),
+                    String(e.revision),
+                    time(e.time_ms),
+                  ],
+            ),
+            "No change yet.",
+          ),
+    ),
+  ];
 }
 
 export const views = {
-  overview, tree,
+  overview,
+  tree,
   locks: lockList("locks", "Locks", "No lock is held."),
   elections: lockList("elections", "Elections", "No election has a leader."),
-  sessions, changes,
+  sessions,
+  changes,
 };
