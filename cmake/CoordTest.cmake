@@ -1,7 +1,7 @@
 # coord_test(NAME [SOURCES file...] [LIBS target...])
 #
 # A CUnit executable from NAME.c of the current folder, and SOURCES if it has
-# more; registered with ctest under the label `unit`. Modules of two folders may
+# more; registered with ctest under the labels `unit` and FOLDER. Modules of two folders may
 # have one name, so the target is FOLDER-NAME and the program
 # <build>/tests/FOLDER/NAME, beside no shipped program.
 function(coord_test name)
@@ -23,7 +23,11 @@ function(coord_test name)
         # Assertions take longer to optimise than to run.
         set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS -Og)
     endif()
-    # In a session of its own, for a fair share of the processors: see tests/run.
+    # In a session of its own, for a fair share of the processors: see tests/ctest/supervise.
     add_test(NAME ${folder}/${name} COMMAND setsid --wait $<TARGET_FILE:${target}>)
-    set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT 300)
+    set_tests_properties(${folder}/${name} PROPERTIES LABELS "unit;${folder}" TIMEOUT 300)
+    # These cut the power or damage a file at every step. tests/run leaves them to the long tier.
+    if(name MATCHES "_(lives|powercut|damage)$")
+        set_property(TEST ${folder}/${name} APPEND PROPERTY LABELS long)
+    endif()
 endfunction()

@@ -8,6 +8,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import unittest
 from collections.abc import Iterable
 
 CACHE = pathlib.Path(__file__).resolve().parents[3] / "build/registries"
@@ -34,6 +35,8 @@ def fetched(name: str, files: Iterable[pathlib.Path], *command: object) -> pathl
         fcntl.flock(stamp, fcntl.LOCK_EX)
         stamp.seek(0)
         if stamp.read() != wanted or not folder.exists():
+            if os.environ.get("COORD_TEST_TIER") == "first":
+                raise unittest.SkipTest(f"only `tests/run long` downloads {name}")
             stamp.truncate(0)
             shutil.rmtree(folder, ignore_errors=True)
             folder.mkdir()

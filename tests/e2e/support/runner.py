@@ -6,11 +6,25 @@
 """
 
 import inspect
+import json
 import os
 import sys
 import time
 import unittest
-from typing import Any, NoReturn
+from collections.abc import Iterator
+from typing import Any, NoReturn, cast
+
+REPORT = "COORD_TEST_REPORT"  # names a file that gets each test's outcome as JSON, for tests/conftest.py
+
+
+def tests_in(suite: Any) -> Iterator[unittest.TestCase]:
+    for test in suite:
+        yield from tests_in(test) if isinstance(test, unittest.TestSuite) else [test]
+
+
+def name_of(test: unittest.TestCase) -> str:
+    """Returns CLASS.TEST."""
+    return f"{type(test).__name__}.{test._testMethodName}"
 
 
 class _Result(unittest.TextTestResult):
@@ -19,6 +33,7 @@ class _Result(unittest.TextTestResult):
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.passed: list[str] = []
+        self.passed_ids: set[str] = set()
 
     def startTest(self, test: unittest.TestCase) -> None:
         self.began = time.monotonic(), sum(os.times()[:4])
@@ -32,22 +47,54 @@ class _Result(unittest.TextTestResult):
     def addSuccess(self, test: unittest.TestCase) -> None:
         """Names the test as tests/promises.txt does: by the file that defines it."""
         super().addSuccess(test)
+        self.passed_ids.add(test.id())
         name = test.id().rpartition(".")[2]
         owner = next(kind for kind in type(test).__mro__ if name in vars(kind))
         self.passed.append(f"{os.path.basename(inspect.getfile(owner)).removesuffix('.py')}.{name}")
 
 
+def outcome_of(test_id: str, result: _Result) -> tuple[str, str]:
+    """Returns "passed", "failed" or "skipped", and the reason. It includes the subtests and the test's fixtures."""
+    fixtures = f"Class ({test_id.rpartition('.')[0]})", f"Module ({test_id.partition('.')[0]})"
+
+    def texts(entries: list[tuple[unittest.TestCase, str]]) -> list[str]:
+        return [text for test, text in entries if test.id().split()[0] == test_id or test.id().endswith(fixtures)]
+
+    if failures := texts(result.failures + result.errors):
+        return "failed", "\n".join(failures)
+    if test_id in result.passed_ids:
+        return "passed", ""
+    reasons = texts(result.skipped)
+    return ("skipped", reasons[0]) if reasons else ("failed", "the test has no result")
+
+
+def _lack(test: unittest.TestCase) -> str:
+    """Returns why the first tier skips the test, or "". In the other tiers a missing package is a failure."""
+    if os.environ.get("COORD_TEST_TIER") != "first":
+        return ""
+    from support import needs  # the copy of this file in build/compat lacks that module
+    return needs.lack(sys.argv[0], name_of(test))
+
+
 def main(skip: str = "") -> NoReturn:
     """With a reason in `skip`, no test runs, and each counts as skipped."""
-    class Loader(unittest.TestLoader):
-        def loadTestsFromTestCase(self, kind: Any) -> unittest.TestSuite:
-            return super().loadTestsFromTestCase(unittest.skip(skip)(kind) if skip else kind)
+    report = os.environ.pop(REPORT, None)
+    ids: dict[str, str] = {}
 
-    if skip:
-        del sys.argv[1:]
-        vars(sys.modules["__main__"]).update(setUpModule=None, tearDownModule=None)
-    runner = unittest.TextTestRunner(verbosity=2, resultclass=_Result)
-    result = unittest.main(exit=False, testRunner=runner, testLoader=Loader()).result
+    class Runner(unittest.TextTestRunner):
+        def run(self, test: Any) -> Any:
+            ids.update((name_of(each), each.id()) for each in tests_in(test))
+            skipped = {each: reason for each in tests_in(test) if (reason := skip or _lack(each))}
+            ready = unittest.TestSuite(each for each in tests_in(test) if each not in skipped)
+            test._tests.clear()  # a suite frees each test after its run, unless another suite still has it
+            result = super().run(ready)
+            result.skipped += skipped.items()
+            return result
+
+    result = cast(_Result, unittest.main(exit=False, testRunner=Runner(verbosity=2, resultclass=_Result)).result)
+    if report:
+        with open(report, "w", encoding="utf-8") as file:
+            json.dump({name: outcome_of(test_id, result) for name, test_id in ids.items()}, file)
     failed = len(result.failures) + len(result.errors) + len(result.unexpectedSuccesses)
     for name in result.passed:
         print("passed:", name)
