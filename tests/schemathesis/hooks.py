@@ -17,7 +17,7 @@ def replace(fields, name, choices):
             fields[name] = choices[number // 2 % len(choices)]
 
 
-@schemathesis.hook
+@schemathesis.hook  # type: ignore[attr-defined]  # mypy takes this folder for the package
 def before_call(context, case, kwargs):
     replace(case.body, "path", PATHS)
     replace(case.path_parameters, "path", [path[1:].replace("/", "%2F") for path in PATHS])

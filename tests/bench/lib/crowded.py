@@ -107,7 +107,7 @@ class Crowded(contextlib.ExitStack):
     def _start(self, d: Dimension) -> cell.Running:
         environment = self.cell.environment()
         if d.as_team:
-            environment["COORD_TLS"] = str(self.cell.certs.user("team"))
+            environment["COORD_TLS"] = str(self.cell.certs.user("team"))  # type: ignore[attr-defined]  # a team has a cell with TLS
         numbers = (d.connections, d.sessions, d.each, 1000 * d.lease_s)
         return cell.Running([CROWD, d.kind, *map(str, numbers)], env=environment,
                             stdin=subprocess.PIPE)

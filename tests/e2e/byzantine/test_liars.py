@@ -6,6 +6,7 @@ import pathlib
 import re
 import signal
 import unittest
+from typing import Any
 
 from support import byzantine, cell
 from support.metrics import scrape
@@ -42,6 +43,8 @@ class Watched(byzantine.Byzantine):
 
 
 class Checks(unittest.TestCase):
+    cell: Any  # each subclass starts its own kind
+
     def hold(self, *arguments):
         holder = self.enterContext(self.cell.begin(*arguments))
         return holder, holder.line(seconds=60)

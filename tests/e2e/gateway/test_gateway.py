@@ -36,8 +36,8 @@ class Locks(Case):
 
     def test_shared_locks_semaphores_and_transient_nodes(self):
         for path, kind, third in ("/shared", {"shared": True}, {}), ("/permits", {"limit": 2}, {"limit": 2}):
-            held = [self.g.hold(path, transient=True, **kind) for _ in range(2)]
-            self.g.claim(path, **third, **{"try": True}).expect(409)
+            held = [self.g.hold(path, transient=True, **kind) for _ in range(2)]  # type: ignore[arg-type]  # mypy takes mixed dicts for objects
+            self.g.claim(path, **third, **{"try": True}).expect(409)  # type: ignore[arg-type]  # mypy takes mixed dicts for objects
             for claim in held:
                 self.g.release(claim).expect(204)
             cell.until(lambda: self.g.ask("GET", "/v1/nodes" + path).status == 404, 10, "the node goes")
@@ -70,7 +70,7 @@ class Locks(Case):
         old = self.g.hold("/brief", ttl_ms=59000)
         for kind in [{"value": "me"}, {}, {"shared": True}, {"limit": 1}] * 3:
             self.g.release(old).expect(204)
-            new = self.g.hold("/brief", ttl_ms=59000, **kind)
+            new = self.g.hold("/brief", ttl_ms=59000, **kind)  # type: ignore[arg-type]  # mypy takes mixed dicts for objects
             self.g.release(old).expect(410)
             self.assertGreater(self.g.renew(new).expect(200)["token"], old["token"])
             old = new
@@ -162,7 +162,7 @@ class Refusals(Case):
                                       "/ls/other/bad"],
                              "ttl_ms": [1999, 60001, "3000", 2000.5, -1, 1e99], "limit": [0, 1001, True],
                              "delay_ms": [-1, 60001], "try": [1, "true"], "value": [{}, "\0"], "ttl": [1]}.items():
-            for value in values:
+            for value in values:  # type: ignore[attr-defined]  # mypy takes mixed lists for objects
                 refused(name, "POST", "/v1/locks", {"path": "/bad", name: value})
         for name, body in [("path", b""), ("body", b"path=/bad"), ("body", b"[]"), ("body", b'{"path":"/bad"}x'),
                            ("path", b'{"path":"/bad","path":"/b"}'), ("path", b'{"path":"/bad\\uZZZZ"}'),

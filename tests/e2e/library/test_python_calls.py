@@ -284,7 +284,7 @@ class Watches(package.Connected):
 
     def test_a_registration_notices_that_its_node_is_gone(self):
         for refusal in contextlib.nullcontext(), mock.patch("coord._feeds.Queue.open", side_effect=coord.Quota):
-            with refusal, self.c.register("/replaced", "mine") as registration:
+            with refusal, self.c.register("/replaced", "mine") as registration:  # type: ignore[attr-defined]  # mypy takes a mixed tuple for objects
                 self.c.transaction().delete("/replaced").create("/replaced", "another's").commit()
                 cell.until(lambda: isinstance(registration.error, coord.NodeExists), 10, "it tries again")
                 self.assertFalse(registration.registered)

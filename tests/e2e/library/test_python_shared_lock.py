@@ -205,7 +205,7 @@ class SharedLock(package.Connected):
                 yield grant
         lock, rival = self.c.lock("/stale"), self.connect().lock("/stale")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            lost = pool.submit(next, stale := block()).result().lost
+            lost = pool.submit(next, stale := block()).result().lost  # type: ignore[attr-defined]  # mypy cannot infer the result
             self.cell.ok("unlock", "--force", "/stale")
             self.assertTrue(lost.wait(cell.deadline(10)))
             with contextlib.suppress(coord.LockLost), lock:

@@ -6,6 +6,7 @@ import json
 import sys
 import time
 import unittest
+from typing import Any
 
 from support import byzantine, cell, gateways, machines, outside, package, secure
 from support.metrics import Watched, scrape
@@ -24,6 +25,8 @@ class Secured(Watched, secure.Secured):
 
 
 class Case(unittest.TestCase):
+    cell: Any  # each subclass starts its own kind
+
     def user(self, name, days):
         """A folder whose certificate is valid between these days from now."""
         return str(self.cell.certs.custom(name, f"DNS:{name}", days))
@@ -92,7 +95,7 @@ class OtherCells(Case):
     def test_each_cell_of_a_process_names_only_its_own_clients(self):
         own = self.enterContext(contextlib.closing(machines.Machines("ab", 1, ("--wal-mib", "1", *secure.REQUIRE))))
         own.init()
-        self.cell = own["b"]
+        self.cell: Any = own["b"]
         self.cell.certs = secure.Certs(own.top)
         self.cell.certs.install(1, own.first.servers[0].directory)
         for part in own:

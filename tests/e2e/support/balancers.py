@@ -107,6 +107,9 @@ class Balancer(contextlib.ExitStack):
             raise AssertionError(f"{self.name}: {self.process.complained()}")
         return listens("127.0.0.1", self.port)
 
+    def start(self):
+        raise NotImplementedError
+
     def restart(self):
         self.stop(self.process)
         self.start()

@@ -139,6 +139,9 @@ def free_ports(count):
 class Server:
     """One member: its directory, and its process when it has one."""
 
+    metrics: int  # the port, if the test has given it one
+    listen: str | int  # the real address or port, if the test has put a proxy before it
+
     def __init__(self, number, port, directory):
         self.id = number
         self.port = port

@@ -8,7 +8,7 @@ import re
 import tempfile
 import time
 import unittest
-from typing import Any
+from typing import Any, Self
 
 from support import cell
 
@@ -144,7 +144,7 @@ class Gateway(Client):
         self.running.wait()
         self.kill()
 
-    def __enter__(self) -> "Gateway":
+    def __enter__(self) -> Self:
         self.start()
         cell.until(lambda: self.ask("GET", "/readyz").status == 200, 20, "the gateway is ready")
         return self

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import http.client
 import re
+from typing import Any
 
 from support import cell
 
@@ -27,6 +28,10 @@ def scrape(server, name="test"):
 
 class Watched:
     """Gives each server of a Cell a metrics port."""
+
+    servers: list[cell.Server]
+    options: Any
+    wait_ready: Any
 
     def start(self):
         for server in self.servers:
