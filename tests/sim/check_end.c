@@ -8,6 +8,7 @@
 #include "coordd/state/state.h"
 #include "tests/sim/check_members.h"
 #include "tests/sim/check_read.h"
+#include "tests/sim/check_salvage.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/zookeeper/zookeeper.h"
 
@@ -144,5 +145,6 @@ void check_end(struct sim *s)
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         watcher_settled(&s->clients[i]);
     check_never_written(s);
+    check_salvage(s);
     journal_mix(&s->journal, s->model.revision, s->truth.prefix);
 }
