@@ -216,7 +216,8 @@ static bool count_fetched(struct cluster *c, struct letter *l)
            (m->kind == MESSAGE_PROBE && l->from == ahead);
 }
 
-static void test_promises__chosen_values_are_not_sent_again_while_they_are_under_way(void)
+/* Returns a cell without a leader, whose next candidate must fetch a value. */
+static struct cluster *with_one_ahead(void)
 {
     struct cluster *c = cluster_new(5);
     int old = cluster_leader(c, PATIENCE_MS);
@@ -232,6 +233,13 @@ static void test_promises__chosen_values_are_not_sent_again_while_they_are_under
     c->intercept = only_one_hears_the_leader;
     cluster_run(c, 100);
     cluster_crash(c, old);
+    return c;
+}
+
+static void test_promises__chosen_values_are_not_sent_again_while_they_are_under_way(void)
+{
+    struct cluster *c = with_one_ahead();
+
     c->intercept = count_fetched;
     c->delay_ms = 120;
     CU_ASSERT_TRUE(cluster_leader(c, PATIENCE_MS) >= 0);
@@ -239,7 +247,27 @@ static void test_promises__chosen_values_are_not_sent_again_while_they_are_under
     cluster_free(c);
 }
 
+static bool fetch_from_a_later_ballot(struct cluster *c, struct letter *l)
+{
+    for (uint32_t i = 0; l->message.kind == MESSAGE_FETCHED && i < l->message.entries_count; i++)
+        l->message.entries[i].ballot = paxos_promised(c->machines[l->to].paxos) + 1;
+    return count_fetched(c, l);
+}
+
+static void test_promises__a_candidate_at_level_1_gives_up_when_it_fetches_a_later_ballot(void)
+{
+    struct cluster *c = with_one_ahead();
+
+    c->intercept = fetch_from_a_later_ballot;
+    CU_ASSERT_EQUAL(cluster_leader(c, 3000), -1);
+    CU_ASSERT_TRUE(fetched_max > 0);
+    c->intercept = count_fetched;
+    CU_ASSERT_TRUE(cluster_leader(c, PATIENCE_MS) >= 0);
+    cluster_free(c);
+}
+
 static const struct test_case cases[] = {
+    TEST(test_promises__a_candidate_at_level_1_gives_up_when_it_fetches_a_later_ballot),
     TEST(test_promises__chosen_values_are_not_sent_again_while_they_are_under_way),
     TEST(test_promises__half_a_promise_hides_nothing_that_was_chosen),
     TEST(test_promises__what_is_large_is_not_sent_again_while_it_is_under_way),

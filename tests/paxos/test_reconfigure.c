@@ -247,6 +247,41 @@ static void test_reconfigure__a_later_configuration_outweighs_any_round(void)
     cluster_free(c);
 }
 
+/* Lets a fetch bring its entries up to the first batch, and nothing after that. */
+static bool fetch_one_batch(struct cluster *cluster, struct letter *l)
+{
+    struct message *m = &l->message;
+
+    if (l->to != 4 || m->kind != MESSAGE_FETCHED)
+        return false;
+    while (m->entries_count > 0 && m->entries[m->entries_count - 1].kind != ENTRY_BATCH)
+        blob_unref(m->entries[--m->entries_count].value);
+    return cluster_applied(cluster, 4, "missed");
+}
+
+/* Otherwise a recovery would discard it, because its ballot is below the barrier before it. */
+static void test_reconfigure__the_disk_shows_that_the_last_fetched_row_is_chosen(void)
+{
+    struct member_record record;
+
+    begin();
+    cluster_crash(c, 4);
+    hand_over(0, 1);
+    CU_ASSERT_TRUE(cluster_propose(c, 1, "missed"));
+    uint64_t slot = paxos_last_slot(core(1)), ballot = paxos_promised(core(1));
+    cluster_run(c, 100);
+    change(1, NEWCOMERS);
+    cluster_run(c, 1000);
+    c->intercept = fetch_one_batch;
+    cluster_start(c, 4);
+    cluster_run(c, 2000);
+    CU_ASSERT_EQUAL(paxos_last_slot(core(4)), slot);
+    CU_ASSERT_TRUE(c->machines[4].log[slot - 1].ballot < ballot);
+    CU_ASSERT_TRUE_FATAL(member_record_decode(blob_slice(c->machines[4].record), &record));
+    CU_ASSERT_EQUAL(record.chosen, slot);
+    cluster_free(c);
+}
+
 static void test_reconfigure__a_leader_takes_no_fetched_value(void)
 {
     struct message fetched = {.kind = MESSAGE_FETCHED};
@@ -442,6 +477,7 @@ static void test_reconfigure__a_dead_spare_only_delays_a_copy_of_the_only_voter(
 }
 
 static const struct test_case cases[] = {
+    TEST(test_reconfigure__the_disk_shows_that_the_last_fetched_row_is_chosen),
     TEST(test_reconfigure__any_voters_follow_any_without_waiting_for_a_lease),
     TEST(test_reconfigure__learners_do_not_count_or_stand),
     TEST(test_reconfigure__nothing_is_proposed_behind_a_change),
