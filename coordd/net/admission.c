@@ -173,6 +173,7 @@ struct verdict admission_decide(const struct admission *a, int fd, bool local,
         v.kind = VERDICT_FULL;
     } else {
         v.kind = VERDICT_ADMITTED;
+        c.unfinished = unfinished_new();
         connection_add(fd, &c);
         if (socket != NULL)
             tls_recheck_peer(a->tls, socket);

@@ -6,9 +6,7 @@
 
 #include "libcoord/base/check.h"
 
-enum { FRAME_HEADERS = 1, FRAME_SETTINGS = 4, FRAME_PING = 6 };
-enum { FLAG_ACK = 1, FLAG_END_STREAM = 1, FLAG_END_HEADERS = 4 };
-enum { AT_TYPE = 3, AT_FLAGS = 4, AT_STREAM = 5, STREAM_BYTES = 4, PING_BYTES = 8 };
+enum { STREAM_BYTES = 4, PING_BYTES = 8 };
 
 struct rejection {
     char status[sizeof "16"], text[REJECTION_TEXT_BYTES_MAX + 1];

@@ -3,12 +3,10 @@
 #ifndef COORD_NET_REJECTION_H
 #define COORD_NET_REJECTION_H
 
+#include "coordd/net/http2.h"
 #include "libcoord/base/bytes.h"
 
-#define HTTP2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-
 enum {
-    HTTP2_FRAME_HEADER_BYTES = 9,
     REJECTION_TEXT_BYTES_MAX = 126, /* the longest string with a one-byte length in HPACK */
 };
 

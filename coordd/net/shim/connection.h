@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
+#include "coordd/net/shim/unfinished.h"
 #include "coordd/net/shim/window_updates.h"
 #include "coordd/net/tls_socket.h"
 #include "libcoord/base/avl.h"
@@ -35,12 +36,14 @@ struct connection {
     const char *principal; /* copied */
     int64_t certificate_start_s, certificate_end_s; /* Unix time; 0 without a certificate */
     struct tls_socket *socket;                      /* owned; NULL without TLS */
+    struct unfinished *unfinished;                  /* owned; NULL unless it was accepted */
     struct connection_counts *counts;               /* borrowed until connections_detach; or NULL */
     const void *verifier;                           /* only compared, by connections_cut */
     /* Set by this module. */
     uint64_t serial;
     atomic_uint holders;
     atomic_bool was_read, was_written, closed;
+    atomic_bool overflowed;  /* it has exceeded a bound of unfinished.h */
     _Atomic int64_t read_ns; /* of the last read; 0 before connection_time_reads */
     struct window_updates window_updates;
 };

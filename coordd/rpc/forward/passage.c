@@ -5,6 +5,9 @@
 #include "coordd/rpc/forward/forward.h"
 #include "libcoord/base/units.h"
 
+_Static_assert(FORWARD_BYTES_MAX + 2 * RPC_PEER_MESSAGE_BYTES_MAX < UNFINISHED_LARGE_BYTES_MAX,
+               "no client can make the target close a carrier");
+
 static void start(struct passage *p, grpc_call *call, const grpc_op *ops, size_t count,
                   struct rpc_tag *tag)
 {

@@ -9,6 +9,10 @@
 
 enum { H2_METADATA_MAX = 8 }; /* entries of one call */
 
+/* A server closes a connection that has too many bytes in unfinished messages. So once messages of
+ * this size in all are partly sent, further ones wait for their turn, unless they are small. */
+enum { H2_BEGUN_BYTES_MAX = 32 * 1024 * 1024 };
+
 enum h2_outcome {
     H2_OK,
     H2_FAILED,
@@ -29,10 +33,11 @@ struct h2_call {
     bool is_early;
 
     int32_t id;            /* 0 until it has a stream */
-    struct list waits;     /* in h2.waiting, until then */
+    struct list waits;     /* in h2.waiting until then; later in h2.held, or alone */
     struct avl_node by_id; /* in h2.open, from then */
     struct list queue;     /* of messages; bounded by what the session keeps outstanding */
     size_t sent_bytes;     /* of the first one */
+    size_t begun_bytes;    /* its part of h2.begun_bytes */
     bool deferred;         /* nghttp2 found the queue empty */
     bool widened;          /* its window was raised for a large message */
     unsigned cause;        /* once the server has ended it */
@@ -54,6 +59,8 @@ struct h2 {
     struct list waiting;  /* of struct h2_call */
     struct avl open;      /* of struct h2_call */
     uint32_t calls_count; /* in both */
+    struct list held;     /* of open calls that wait for H2_BEGUN_BYTES_MAX */
+    size_t begun_bytes;   /* the sizes of the messages whose turn has come */
     bool heard;           /* a byte has arrived */
     bool ready;           /* the server's SETTINGS have arrived */
     bool draining;        /* no new call can begin */
