@@ -253,6 +253,7 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_keeper_open(o->client, NULL, on_start, NULL, &keeper));
     REFUSED(coord_keeper_error(o->keeper));
     REFUSED(coord_client_tls_error(o->client));
+    REFUSED(coord_client_connect_error(o->client));
     REFUSED(coord_keeper_close(o->keeper, DEADLINE_MS));
     NOTHING(coord_session_id(o->session) == 0);
     NOTHING(coord_session_safe_ms(o->session) == 0);

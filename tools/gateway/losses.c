@@ -51,7 +51,7 @@ static const char *text_of(const struct loss *loss)
 void loss_note_refusal(struct loss *loss)
 {
     if (loss->reason == LOSS_SESSION_ENDED && loss->detail == NULL &&
-        coord_client_tls_error(gateway.client) != COORD_OK)
+        coord_client_connect_error(gateway.client) != COORD_OK)
         loss->detail = memory_join(text_of(loss), ": ", coord_error_detail());
 }
 

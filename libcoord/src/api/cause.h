@@ -11,6 +11,7 @@ enum {
     CAUSE_CERTIFICATE = 1 << 1, /* or another failure of TLS */
     CAUSE_EPOCH_WAITS = 1 << 2,
     CAUSE_OUTDATED = 1 << 3,
+    CAUSE_CONNECTIONS = 1 << 8, /* a quota or another limit on connections */
     /* Of a server's refusal. */
     CAUSE_UNKNOWN_REQUEST = 1 << 4,
     CAUSE_UNKNOWN_FIELD = 1 << 5,

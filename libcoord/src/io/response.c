@@ -124,6 +124,8 @@ unsigned response_cause(const struct response *r)
     if (r->grpc_status == STATUS_UNAUTHENTICATED &&
         (strstr(text, "certificate") != NULL || strstr(text, "TLS") != NULL))
         return CAUSE_CERTIFICATE;
+    if (strstr(text, "too many connections") == text)
+        return CAUSE_CONNECTIONS;
     if (strstr(text, EPOCH_WAITS) != NULL)
         return CAUSE_EPOCH_WAITS;
     return strstr(text, EPOCH_OUTDATED) != NULL ? CAUSE_OUTDATED : 0;

@@ -42,6 +42,10 @@ void unreached_note_failure(struct conn *c, const char *why, unsigned cause)
     c->failure_ns = now_ns();
     c->failure_cause = cause;
     note_epoch_refusal(c);
+    if (cause == CAUSE_CONNECTIONS) {
+        (void)snprintf(c->client->limit_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
+        c->client->limit_refusal_ns = now_ns();
+    }
     pthread_mutex_unlock(&c->client->mutex);
 }
 
@@ -53,17 +57,26 @@ void unreached_note_refusal(struct conn *c, const char *why)
     pthread_mutex_unlock(&c->client->mutex);
 }
 
-bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES])
+static bool find_refusal(struct coord_client *client, bool only_tls, char ret[DETAIL_BYTES])
 {
+    const char *refusal = NULL;
     pthread_mutex_lock(&client->mutex);
-    bool is_refused = is_recent(client->tls_refusal_ns);
-    if (is_refused)
-        memcpy(ret, client->tls_refusal, DETAIL_BYTES);
+    if (is_recent(client->tls_refusal_ns))
+        refusal = client->tls_refusal;
+    else if (!only_tls && is_recent(client->limit_refusal_ns))
+        refusal = client->limit_refusal;
+    if (refusal != NULL)
+        memcpy(ret, refusal, DETAIL_BYTES);
     pthread_mutex_unlock(&client->mutex);
-    return is_refused;
+    return refusal != NULL;
 }
 
-coord_error coord_client_tls_error(coord_client *client)
+bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES])
+{
+    return find_refusal(client, false, ret);
+}
+
+static coord_error report_refusal(coord_client *client, bool only_tls)
 {
     char refusal[DETAIL_BYTES];
     if (client == NULL)
@@ -72,8 +85,18 @@ coord_error coord_client_tls_error(coord_client *client)
     if (e != COORD_OK)
         return e;
     detail_clear();
-    return unreached_refusal(client, refusal) ? fail(COORD_ERR_UNAVAILABLE, "%s", refusal)
-                                              : COORD_OK;
+    return find_refusal(client, only_tls, refusal) ? fail(COORD_ERR_UNAVAILABLE, "%s", refusal)
+                                                   : COORD_OK;
+}
+
+coord_error coord_client_tls_error(coord_client *client)
+{
+    return report_refusal(client, true);
+}
+
+coord_error coord_client_connect_error(coord_client *client)
+{
+    return report_refusal(client, false);
 }
 
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES])

@@ -11,7 +11,8 @@ void unreached_note_leader(struct coord_client *client, const char *address);
 void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
 /* The same, for a certificate or its absence. This reason is reported before others. */
 void unreached_note_refusal(struct conn *c, const char *why);
-/* Writes the last such refusal, or returns false if none is recent. */
+/* Writes the last such refusal, or else the last one by a limit on connections. Returns false if
+ * neither is recent. */
 bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES]);
 /* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
