@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "coordd/contract/member.h"
+#include "libcoord/base/validity.h"
 
 enum { LEVEL_AFTER_MS_DEFAULT = 60 * 60 * 1000 };
 
@@ -46,6 +47,15 @@ struct machine_status {
 struct client_certificate {
     char principal[TRANSPORT_PRINCIPAL_BYTES];
     int64_t start_s, end_s; /* Unix time */
+    int32_t days;           /* until its end */
+    bool ends_soon;
+};
+
+struct client_certificates {
+    struct client_certificate first; /* the one that ends first, soon or not */
+    /* For each principal, the first certificate that ends soon. They are sorted by their end. */
+    struct client_certificate expiring[VALIDITY_CLIENTS_MAX];
+    uint32_t expiring_count;
 };
 
 /* What the network layer adds to status answers. */
@@ -59,9 +69,7 @@ struct transport_status {
     void *machine_context; /* borrowed */
     bool has_certificate, certificate_fresh;
     int32_t certificate_days;
-    struct client_certificate client; /* the one that ends first */
-    int32_t client_days;
-    bool client_ends_soon;
+    struct client_certificates clients;
     char revocations_hash[17]; /* of the lists in force, in hexadecimal */
     uint64_t revoked_count;
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES];

@@ -107,8 +107,8 @@ struct host_counters {
     bool awaits_vote; /* a seat that does not count in majorities yet */
     struct replica_view view;
     struct rpc_counters rpc;
-    struct client_certificate client; /* the one that ends first */
-    uint64_t events_count;            /* that the replica was given since host_load */
+    const struct client_certificates *clients; /* borrowed */
+    uint64_t events_count;                     /* that the replica was given since host_load */
     uint64_t load_ms;
     const struct engine *engine; /* borrowed until the next step */
     struct journal *journal;     /* likewise */

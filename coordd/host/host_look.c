@@ -1,13 +1,11 @@
 /* host_look.c - what a host checks and reports between its steps. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "coordd/host/host_inner.h"
 #include "coordd/host/vitals.h"
 #include "coordd/os/clock.h"
 #include "coordd/state/acl.h"
-#include "libcoord/base/validity.h"
 
 /* The listening sockets do not follow `coordctl member move`. */
 static void notice_move(struct host *h)
@@ -29,16 +27,9 @@ static void notice_move(struct host *h)
     (void)snprintf(h->listed, sizeof h->listed, "%s", self->address);
 }
 
-static void report_client(const struct rpc *rpc, struct transport_status *t)
-{
-    t->client = rpc_first_expiry(rpc);
-    t->client_days = tls_days_until(t->client.end_s);
-    t->client_ends_soon = validity_ends_soon(t->client.start_s, t->client.end_s, time(NULL));
-}
-
 static void report_transport(struct host *h)
 {
-    report_client(h->driver.rpc, &h->transport);
+    rpc_report_certificates(h->driver.rpc, &h->transport.clients);
     h->transport.plain_connections = port_plain_connections(h->driver.port);
     h->transport.connections_of = port_connections_of;
     h->transport.context = h->driver.port;
@@ -99,7 +90,7 @@ struct host_counters host_counters(const struct host *h)
     engine_view(h->loaded.engine, clock_now_ns(), &c.view);
     c.awaits_vote = h->config->seating.seats_count > 0 && awaits_vote(host_members(h), &c);
     c.rpc = rpc_counters(h->driver.rpc);
-    c.client = h->transport.client;
+    c.clients = &h->transport.clients;
     c.events_count = h->driver.events_count;
     c.load_ms = h->loaded.took_ms;
     c.engine = h->loaded.engine;

@@ -49,6 +49,9 @@ void metrics_count_round(struct metrics *m, int64_t took_ns)
 static void sample_cell(const struct host *host, struct cell_sample *to)
 {
     to->host = host_counters(host);
+    if (to->host.open)
+        to->clients = *to->host.clients;
+    to->host.clients = NULL;
     if (to->host.open) {
         to->host.engine->stats(to->host.engine, &to->stats);
         if (to->host.journal != NULL)

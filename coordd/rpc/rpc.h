@@ -134,8 +134,8 @@ struct rpc_counters {
     uint64_t client_bytes_in, client_bytes_out, peer_bytes_in, peer_bytes_out;
 };
 struct rpc_counters rpc_counters(const struct rpc *rpc);
-/* Of the clients with a session's stream here, forwarded or not, the one whose certificate ends
- * first. Short-lived certificates are skipped. */
-struct client_certificate rpc_first_expiry(const struct rpc *rpc);
+/* Reports the certificates of the clients that have a session's stream here, forwarded or not.
+ * Short-lived certificates are skipped. */
+void rpc_report_certificates(const struct rpc *rpc, struct client_certificates *ret);
 
 #endif

@@ -6,6 +6,8 @@
 #include <stdint.h>
 
 enum { VALIDITY_WARNING_DAYS_MAX = 30, VALIDITY_LASTING_DAYS_MIN = 14 };
+/* A server warns of so many principals. It does not name those whose certificates end later. */
+enum { VALIDITY_CLIENTS_MAX = 64 };
 
 /* A program renews a certificate with a shorter life, and connections often outlive it. */
 static inline bool validity_is_lasting(int64_t start, int64_t end)

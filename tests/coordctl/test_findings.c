@@ -290,7 +290,8 @@ static void test_findings__a_clients_expired_certificate_is_only_a_remark(void)
     static char name[] = "payments";
     coord_connected_certificate client = {.principal = name, .days = -2, .ends_soon = true};
     struct findings f = {0};
-    findings_of_client(&f, &client);
+    findings_of_clients(&f,
+                        &(coord_status){.expiring_clients = &client, .expiring_clients_count = 1});
     CU_ASSERT_TRUE_FATAL(f.count == 1 && f.list[0].remark);
     CU_ASSERT_STRING_EQUAL(f.list[0].cause,
                            "client payments is connected with a certificate that has expired");

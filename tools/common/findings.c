@@ -430,10 +430,8 @@ static void check_certificate(struct findings *f, const coord_member_info *m)
 }
 
 /* Only a remark, because the client may have a renewed certificate for its next connection. */
-void findings_of_client(struct findings *f, const coord_connected_certificate *c)
+static void check_client(struct findings *f, const coord_connected_certificate *c)
 {
-    if (c == NULL || !c->ends_soon)
-        return;
     struct finding *found =
         c->days < 0 ? findings_add(f, WARNING, "client-certificate", 0,
                                    "client %s is connected with a certificate that has expired",
@@ -445,6 +443,12 @@ void findings_of_client(struct findings *f, const coord_connected_certificate *c
     found->remark = true;
     findings_remedy(found, "coordctl cert renew DIR NAME, and copy that folder to each machine of "
                            "this client; the warning ends when they have reconnected");
+}
+
+void findings_of_clients(struct findings *f, const coord_status *status)
+{
+    for (size_t i = 0; i < status->expiring_clients_count; i++)
+        check_client(f, &status->expiring_clients[i]);
 }
 
 static void check_backup(struct findings *f, const coord_member_info *m, int64_t now_ms)
@@ -614,7 +618,7 @@ void findings_of_status(struct findings *f, const coord_status *status, const co
     }
     for (size_t i = 0; i < status->warnings_count; i++)
         check_warning(f, status, i);
-    findings_of_client(f, status->client_certificate);
+    findings_of_clients(f, status);
     check_zones(f, list);
     slowness_find(f, status);
 }

@@ -48,8 +48,8 @@ bool findings_are_premature(const coord_status *status, const coord_status *earl
 /* The part of findings_of_status on members that answer but do not count, and on links. */
 void findings_of_quorum(struct findings *f, const coord_status *status,
                         const coord_status *earlier);
-/* The part on the client whose certificate ends first. Accepts NULL. */
-void findings_of_client(struct findings *f, const coord_connected_certificate *c);
+/* The part on clients whose certificates end soon. */
+void findings_of_clients(struct findings *f, const coord_status *status);
 void findings_of_cells(struct findings *f, const coord_cell_listing *listing);
 void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
 

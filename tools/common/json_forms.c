@@ -218,6 +218,10 @@ cJSON *status_json(const coord_status *status)
     json_add_cell(object, status->list);
     cJSON_AddItemToObject(object, "client_certificate",
                           client_certificate_json(status->client_certificate));
+    cJSON *expiring = cJSON_CreateArray();
+    for (size_t i = 0; i < status->expiring_clients_count; i++)
+        cJSON_AddItemToArray(expiring, client_certificate_json(&status->expiring_clients[i]));
+    cJSON_AddItemToObject(object, "expiring_clients", expiring);
     for (size_t i = 0; i < status->servers_count; i++) {
         const coord_member *m = &status->members[i];
         cJSON *member = cJSON_CreateObject();

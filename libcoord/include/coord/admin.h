@@ -166,6 +166,10 @@ typedef struct coord_status {
      * that are valid for less than 14 days are skipped. NULL if there is none, or if the caller
      * may not list that client's sessions. */
     coord_connected_certificate *client_certificate;
+    /* Since 0.9. One entry for each such principal whose certificate ends soon, the earliest first.
+     * A server names up to 64. */
+    coord_connected_certificate *expiring_clients;
+    size_t expiring_clients_count;
 } coord_status;
 /* Asks every member for its status; needs no session. Free the result with coord_status_free.
  * Returns COORD_ERR_UNAVAILABLE if none answers within @deadline_ms. */

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The cell names the connected client whose certificate ends first, and a refused client names its certificate."""
+"""The cell names the connected clients whose certificates end soon, and a refused client names the cause."""
 
 import contextlib
 import json
@@ -52,7 +52,7 @@ class Reports(Case):
     def findings(self):
         return [found for found in json.loads(self.cell.ctl("doctor", "--json").stdout)["findings"] if found["check"] == "client-certificate"]
 
-    def test_status_doctor_and_the_metrics_name_the_first_until_it_leaves(self):
+    def test_status_doctor_and_the_metrics_name_each_until_it_leaves(self):
         self.assertIsNone(self.first())
         self.hold(self.user("fresh", (-1, 90.5)))
         self.hold(self.user("daily", (-6, 1)))
@@ -62,17 +62,24 @@ class Reports(Case):
         self.assertEqual(self.findings(), [])
 
         self.hold(self.user("search", (-380, 20.5)))
+        self.hold(self.user("search", (-380, 25.5)))
+        monthly = self.hold(self.user("monthly", (-15, 15)))
         payments = self.hold(self.user("payments", (-397, 3.5)))
         self.reports("payments")
         warning = "client payments is connected with a certificate that expires in 3 days"
-        self.assertIn("warning: " + warning, self.cell.ok("status"))
-        self.assertEqual([(found["cause"], found["remark"]) for found in self.findings()], [(warning, True)])
+        second = "client search is connected with a certificate that expires in 20 days"
+        self.assertIn(f"warning: {warning}\nwarning: {second}", self.cell.ok("status"))
+        self.assertEqual(self.cell.json("status")["expiring_clients"], [self.first(), {"principal": "search", "days": 20, "ends_soon": True}])
+        self.assertEqual([(found["cause"], found["remark"]) for found in self.findings()], [(warning, True), (second, True)])
         series = {name: value for name, value in scrape(self.cell.leader()).items() if name.startswith("coord_client_certificate")}
         self.assertEqual({name: round((value - time.time()) / 86400, 1) for name, value in series.items()},
                          {'coord_client_certificate_start_timestamp_seconds{client="payments"}': -397,
-                          'coord_client_certificate_expiry_timestamp_seconds{client="payments"}': 3.5})
+                          'coord_client_certificate_expiry_timestamp_seconds{client="payments"}': 3.5,
+                          'coord_client_certificate_start_timestamp_seconds{client="search"}': -380,
+                          'coord_client_certificate_expiry_timestamp_seconds{client="search"}': 20.5})
 
         payments.process.terminate()
+        monthly.process.terminate()
         self.reports("search")
         self.cell.ok("step-down")
         self.reports("search")
@@ -87,6 +94,9 @@ class Reports(Case):
         self.reports("payments", "--tls-dir", other)
         self.cell.ok("acl", "set", "/", "known=write")
         self.assertIsNone(self.first("--tls-dir", other))
+        self.hold(search := self.user("search", (-380, 20)))
+        seen = cell.until(lambda: self.cell.json("--tls-dir", search, "status")["expiring_clients"], 20, "search sees itself")
+        self.assertEqual([client["principal"] for client in seen], ["search"])
         self.reports("payments", "--tls-dir", payments)
         self.reports("payments")
 
@@ -114,6 +124,12 @@ class OtherCells(Case):
 
 class Refusals(Case):
     def test_each_kind_of_holder_names_the_refusal_with_its_loss(self):
+        self.lose_locks(lambda: self.cell.certs.age("payments", -1), REFUSAL)
+
+    def test_each_kind_of_holder_names_the_quota_on_connections(self):
+        self.lose_locks(lambda: self.cell.ok("quota", "set", "--who", "payments", "connections=0"), "the quota of payments is connections=0")
+
+    def lose_locks(self, shut_out, refusal):
         self.cell = self.enterContext(secure.Secured(1))
         folder = self.cell.certs.user("payments")
         holder = self.hold(str(folder), "--ttl", "4s")
@@ -121,15 +137,16 @@ class Refusals(Case):
         g = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--tls-dir", str(folder)))
         python.line()
 
-        self.cell.certs.age("payments", -1)
+        shut_out()
+        self.cell.ok("put", "/later", "")  # the restarted server then knows that the change is chosen
         self.cell.server(1).kill()
         self.cell.start()
         self.assertEqual(holder.wait(30), 76)
-        self.assertRegex(holder.complained(), "lost: .*" + REFUSAL)
+        self.assertRegex(holder.complained(), "lost: .*" + refusal)
         self.assertEqual(python.wait(30), 1)
-        self.assertRegex(python.complained(), "LockLost: .*" + REFUSAL)
-        cell.until(lambda: REFUSAL.encode() in g.ask("GET", "/readyz").body, 30, "the gateway names the refusal")
-        cell.until(lambda: REFUSAL in g.running.complained(), 10, "its log does too")
+        self.assertRegex(python.complained(), "LockLost: .*" + refusal)
+        cell.until(lambda: refusal.encode() in g.ask("GET", "/readyz").body, 30, "the gateway names the refusal")
+        cell.until(lambda: refusal in g.running.complained(), 10, "its log does too")
 
 
 if __name__ == "__main__":

@@ -176,7 +176,7 @@ static void status_table(const coord_status *status)
             (size_t)__builtin_popcount(standing_mesh(status).counting), status->members_count);
     struct findings found = {0};
     findings_of_quorum(&found, status, status);
-    findings_of_client(&found, status->client_certificate);
+    findings_of_clients(&found, status);
     for (size_t i = 0; i < found.count; i++)
         text_line("warning: %s", found.list[i].cause);
     findings_release(&found);
