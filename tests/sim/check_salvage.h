@@ -4,13 +4,25 @@
 #ifndef TESTS_SIM_CHECK_SALVAGE_H
 #define TESTS_SIM_CHECK_SALVAGE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 struct disk_job;
 struct server;
 struct sim;
 
+/* The result of the latest salvage of one disk. */
+struct survivor {
+    bool is_usable;
+    uint64_t term, slot; /* the rank that `recover --look` prints */
+    uint64_t last_write; /* the slot of the last chosen batch that the salvage keeps */
+};
+
+/* Salvages all disks. */
 void check_salvage(struct sim *s);
-/* Call this before `job` becomes durable. It schedules check_salvage if the job writes where logs
- * differ most: at a barrier or a member list, over another row, or in an outdated ballot. */
+/* Call this before `job` becomes durable. It schedules a salvage of that disk if the job writes
+ * where logs differ most: at a barrier or a member list, over another row, or in an outdated
+ * ballot. */
 void check_salvage_write(struct server *n, const struct disk_job *job);
 
 #endif
