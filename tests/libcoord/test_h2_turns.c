@@ -7,7 +7,7 @@
 enum { MIB = 1024 * 1024, AT_ONCE = H2_BEGUN_BYTES_MAX / MIB, CALLS = AT_ONCE + 8 };
 
 static struct h2 h;
-static struct h2_call calls[CALLS + 1];
+static struct h2_call calls[CALLS + 1], beats = {.method = "/beats", .is_urgent = true};
 
 static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *why)
 {
@@ -19,14 +19,17 @@ static int flush(void)
 {
     struct buffer out = BUFFER_INIT;
     int partly_sent = 0;
-    h2_output(&h, &out, SIZE_MAX);
+    do {
+        buffer_clear(&out);
+        h2_output(&h, &out, MIB);
+    } while (out.length > 0);
     buffer_release(&out);
     for (int i = 0; i < CALLS; i++)
         partly_sent += calls[i].sent_bytes > 0 && !list_empty(&calls[i].queue);
     return partly_sent;
 }
 
-static void test_h2__large_messages_wait_for_their_turn_and_small_ones_pass(void)
+static void test_h2__large_messages_wait_for_their_turn_and_keepalives_pass(void)
 {
     static const struct h2_events events = {.end = on_end};
     static const uint8_t settings[] = {0, 0, 0, 4, 0, 0, 0, 0, 0};
@@ -44,6 +47,10 @@ static void test_h2__large_messages_wait_for_their_turn_and_small_ones_pass(void
     }
     CU_ASSERT_EQUAL(flush(), AT_ONCE);
     CU_ASSERT_TRUE(list_empty(&calls[CALLS].queue));
+    h2_begin(&h, &beats);
+    h2_send(&h, &beats, slice_of(content, 30000));
+    CU_ASSERT_EQUAL(flush(), AT_ONCE);
+    CU_ASSERT_TRUE(list_empty(&beats.queue));
 
     h2_cancel(&h, &calls[0]);
     h2_cancel(&h, &calls[AT_ONCE]);
@@ -60,7 +67,7 @@ static void test_h2__large_messages_wait_for_their_turn_and_small_ones_pass(void
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_h2__large_messages_wait_for_their_turn_and_small_ones_pass),
+        TEST(test_h2__large_messages_wait_for_their_turn_and_keepalives_pass),
     };
     return run_suite("h2_turns", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

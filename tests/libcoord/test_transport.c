@@ -111,7 +111,7 @@ static void ask(const char *address)
 
 static void open_stream(void)
 {
-    static const struct stream_calls calls = {"/test/Stream", false,      JOINED_BYTES,
+    static const struct stream_calls calls = {"/test/Stream", false,      JOINED_BYTES, false,
                                               false,          on_message, on_end};
     uint32_t channel;
     stream = conn_call(conn_get(client, peer.address), &calls, NULL, &channel);

@@ -405,6 +405,7 @@ struct stream *stream_open(struct channel *c, const struct stream_calls *calls, 
     struct stream *s = check_calloc(1, sizeof *s);
     s->call.method = calls->method;
     s->call.joined_bytes_max = calls->joined_bytes_max;
+    s->call.is_urgent = calls->is_urgent;
     s->call.is_early = calls->is_early;
     s->call.metadata = metadata;
     s->channel = c;

@@ -32,6 +32,7 @@ struct stream_calls {
     const char *method;
     bool for_any_cell;       /* the call names no cell and no epoch */
     size_t joined_bytes_max; /* as in struct h2_call */
+    bool is_urgent;          /* likewise */
     bool is_early;           /* likewise */
     void (*message)(void *owner, struct stream *stream, struct slice bytes);
     /* Exactly once, and last. `why` is "" for H2_OK. */

@@ -9,9 +9,10 @@
 
 enum { H2_METADATA_MAX = 8 }; /* entries of one call */
 
-/* A server closes a connection that has too many bytes in unfinished messages. So once messages of
- * this size in all are partly sent, further ones wait for their turn, unless they are small. */
-enum { H2_BEGUN_BYTES_MAX = 32 * 1024 * 1024 };
+/* A server closes a connection that has 272 MiB in unfinished messages. So once messages of this
+ * size in all are partly sent, further ones wait for their turn, unless they are small. The bound
+ * is as high as possible, so that ordinary load never waits. */
+enum { H2_BEGUN_BYTES_MAX = 256 * 1024 * 1024 };
 
 enum h2_outcome {
     H2_OK,
@@ -31,6 +32,7 @@ struct h2_call {
     /* As the first call, it leaves before the server's SETTINGS arrive. It must be repeatable,
      * because callers assume that nothing has reached a server that has sent no SETTINGS. */
     bool is_early;
+    bool is_urgent; /* it carries KeepAlives, so it never waits for H2_BEGUN_BYTES_MAX */
 
     int32_t id;            /* 0 until it has a stream */
     struct list waits;     /* in h2.waiting until then; later in h2.held, or alone */

@@ -3,18 +3,19 @@
 
 import contextlib
 import json
+import signal
 import sys
 import time
 import unittest
 from typing import Any
 
-from support import byzantine, cell, gateways, machines, outside, package, secure
+from support import byzantine, cell, gateways, machines, outside, package, processes, secure
 from support.metrics import Watched, scrape
 
 REFUSAL = "your certificate has expired"
 PYTHON_HOLDER = """
 import coord
-with coord.connect(ttl=4) as cell, cell.lock("/python") as grant:
+with coord.connect(ttl=10) as cell, cell.lock("/python") as grant:
     print("held", flush=True)
     grant.lost.wait()
 """
@@ -132,15 +133,20 @@ class Refusals(Case):
     def lose_locks(self, shut_out, refusal):
         self.cell = self.enterContext(secure.Secured(1))
         folder = self.cell.certs.user("payments")
-        holder = self.hold(str(folder), "--ttl", "4s")
+        holder = self.hold(str(folder), "--ttl", "10s")
         python = self.enterContext(cell.Running([sys.executable, "-c", PYTHON_HOLDER], env={**package.environment(self.cell), "COORD_TLS": str(folder)}))
         g = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--tls-dir", str(folder)))
         python.line()
 
         shut_out()
         self.cell.ok("put", "/later", "")  # the restarted server then knows that the change is chosen
+        for client in holder, python, g.running:  # a server listens just before it has read its quotas
+            processes.pause(client.process.pid)
         self.cell.server(1).kill()
         self.cell.start()
+        self.cell.ok("get", "/later")
+        for client in holder, python, g.running:
+            client.signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 76)
         self.assertRegex(holder.complained(), "lost: .*" + refusal)
         self.assertEqual(python.wait(30), 1)
