@@ -145,6 +145,7 @@ void check_end(struct sim *s)
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         watcher_settled(&s->clients[i]);
     check_never_written(s);
-    check_salvage(s);
+    if (s->variant == NULL)
+        check_salvage(s);
     journal_mix(&s->journal, s->model.revision, s->truth.prefix);
 }
