@@ -58,7 +58,7 @@ class ManPages(unittest.TestCase):
             program = build_program(str(ROOT / "tools/man/examples.c"), own.top + "/examples")
             done = cell.run([program], env=own.environment())
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, "^working under .*\nthe permit is held\nthe leader is a:80\nblue\ncolour\n")
+        self.assertRegex(done.stdout, "^working with the token [1-9][0-9]*\nthe permit is held\nthe leader is a:80\nblue\ncolour\n")
 
     def test_groff_has_no_warning(self):
         done = cell.run(["groff", "-man", "-ww", "-Tutf8", "-rLL=200n", "-z",

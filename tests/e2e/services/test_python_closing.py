@@ -27,9 +27,13 @@ class Closing(package.Connected):
                 granted.set_result(grant)
                 may_end.wait()
 
+        def end():
+            may_end.set()
+            held.result()
+
         held = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(hold)
         self.addCleanup(may_end.set)
-        return granted.result(cell.deadline(10)), lambda: (may_end.set(), held.result())
+        return granted.result(cell.deadline(10)), end
 
     def test_each_block_keeps_its_lock_until_it_ends(self):
         own = self.connect(ttl=60)

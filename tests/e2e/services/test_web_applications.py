@@ -270,7 +270,7 @@ class Pm2(WithGateway, manual.Page):
         return *self.pm2, "start", "app.mjs", "--instances", "2", "--kill-timeout", "10000", "--no-daemon"
 
     def order(self, port, verb):
-        clients.succeed(*self.pm2, verb, "app", PM2_HOME=f"{self.folder}/{port}/pm2", **self.OFFLINE)
+        clients.succeed(*self.pm2, verb, "app", seconds=60, PM2_HOME=f"{self.folder}/{port}/pm2", **self.OFFLINE)
 
     def reload(self, port):
         self.order(port, "reload")

@@ -48,10 +48,11 @@ async def with_tasks(coord, ending, path):
 
     loop, told = asyncio.get_running_loop(), asyncio.Event()
     loop.add_signal_handler(signal.SIGTERM, told.set)
-    loop.add_reader(0, lambda: (sys.stdin.readline(), told.set()))
+    loop.add_reader(0, told.set)
     async with coord.aio.connect() as cell:
         tasks = asyncio.gather(work("lock", cell.lock(f"{path}/lock")), work("lead", cell.elect(f"{path}/lead")))
         await told.wait()
+        loop.remove_reader(0)
         if act(ending):
             await cell.close()
             await tasks
