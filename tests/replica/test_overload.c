@@ -144,8 +144,7 @@ static void test_overload__reads_behind_writes_go_first_then_writes_and_never_wh
     bench_free(b);
 }
 
-/* Nothing is taken that would wait for long, however short the queue is. */
-static void test_overload__what_would_wait_for_too_long_is_refused(void)
+static void test_overload__a_slow_disk_refuses_nothing_while_one_batch_waits(void)
 {
     struct bench_session s;
     struct bench *b = stuck(&s);
@@ -153,15 +152,35 @@ static void test_overload__what_would_wait_for_too_long_is_refused(void)
 
     put_many(b, &s, &seq, 1);
     put_many(b, &s, &seq, 1); /* gathers meanwhile */
-    bench_run(b, BATCH_WAIT_MS_MAX);
+    bench_run(b, BATCH_WAIT_MS_MAX + 10);
     put_many(b, &s, &seq, 1);
     CU_ASSERT_EQUAL(answers(b, s.stream, THROTTLED, NULL), 0);
-    bench_run(b, 10);
-    put_many(b, &s, &seq, 1);
-    CU_ASSERT_EQUAL(answers(b, s.stream, THROTTLED, NULL), 1);
+    CU_ASSERT_EQUAL(get_status(b, &s, THROTTLED), 0);
     bench_unstick(b);
     bench_run(b, 10);
-    CU_ASSERT_EQUAL(answers(b, s.stream, OK, NULL), 3);
+    CU_ASSERT_EQUAL(answers(b, s.stream, OK, NULL), 4);
+    bench_free(b);
+}
+
+/* Behind a batch that has waited for too long, only the write that starts the next one is taken. */
+static void test_overload__what_would_wait_for_too_long_is_refused(void)
+{
+    struct bench_session s;
+    struct bench *b = stuck(&s);
+    uint64_t seq = 2;
+
+    while (seq < 2 + UNDER_WAY)
+        put_many(b, &s, &seq, WAVE);
+    put_many(b, &s, &seq, 1);
+    bench_run(b, BATCH_WAIT_MS_MAX + 10);
+    put_many(b, &s, &seq, WAVE);
+    CU_ASSERT_EQUAL(answers(b, s.stream, THROTTLED, NULL), 0);
+    put_many(b, &s, &seq, WAVE);
+    CU_ASSERT_EQUAL(answers(b, s.stream, THROTTLED, NULL), WAVE);
+    CU_ASSERT_EQUAL(get_status(b, &s, THROTTLED), 1);
+    bench_unstick(b);
+    bench_run(b, 10);
+    CU_ASSERT_EQUAL(answers(b, s.stream, OK, NULL), UNDER_WAY + WAVE + 1);
     put_many(b, &s, &seq, 1);
     CU_ASSERT_EQUAL(answers(b, s.stream, OK, NULL), 1);
     bench_free(b);
@@ -225,6 +244,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_overload__reads_behind_writes_go_first_then_writes_and_never_what_lets_go),
+        TEST(test_overload__a_slow_disk_refuses_nothing_while_one_batch_waits),
         TEST(test_overload__what_would_wait_for_too_long_is_refused),
         TEST(test_overload__a_slot_carries_as_much_as_those_under_way),
         TEST(test_overload__what_all_have_waiting_is_bounded),
