@@ -5,13 +5,14 @@
 #include <stdlib.h>
 
 #include "tools/common/text.h"
-#include "tools/gateway/gateway.h"
+#include "tools/gateway/extras.h"
 
 struct taking {
     struct list link;
     struct exchange *x;
     coord_session *session; /* owned */
     struct wakeup hangup;
+    struct retry retry;
     char *sequencer; /* owned; NULL until the lock is granted */
     int64_t wait_ms;
     bool is_keeping, is_withdrawn;
@@ -53,6 +54,15 @@ static void on_given_back(void *context, const coord_result *r)
     fail(t, COORD_ERR_CANCELLED, "the client has closed its connection");
 }
 
+static void try_again(struct retry *retry);
+
+/* Returns true if the attempt will be repeated. */
+static bool awaits_room(struct taking *t, coord_error error)
+{
+    return error == COORD_ERR_QUOTA && extras_make_room(&t->retry, try_again, t->x->arrival_ms,
+                                                        t->wait_ms + gateway.deadline_ms);
+}
+
 static void on_kept(void *context, const coord_result *r)
 {
     struct taking *t = context;
@@ -61,6 +71,8 @@ static void on_kept(void *context, const coord_result *r)
                                                 on_given_back, t));
         return;
     }
+    if (awaits_room(t, r->error))
+        return;
     if (r->error == COORD_OK)
         answer_json(t->x, MHD_HTTP_OK, grant_json(cJSON_CreateObject(), r->sequencer));
     else
@@ -84,20 +96,46 @@ static void on_acquired(void *context, const coord_result *r)
                                              on_kept, t));
 }
 
-static void on_opened(void *context, const coord_result *r)
+static void acquire(struct taking *t, int64_t wait_ms)
 {
-    struct taking *t = context;
     const char *path = t->x->request.path;
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
     options.try_deadline_ms = gateway.deadline_ms;
-    t->session = r->session;
-    if (r->error != COORD_OK)
-        fail(t, r->error, r->detail);
-    else if (t->is_withdrawn)
+    if (t->is_withdrawn)
         fail(t, COORD_ERR_CANCELLED, "the wait was cancelled");
     else
-        check_start(t, coord_lock_acquire_all_async(t->session, &path, 1, &options, t->wait_ms,
+        check_start(t, coord_lock_acquire_all_async(t->session, &path, 1, &options, wait_ms,
                                                     on_acquired, t));
+}
+
+static void on_opened(void *context, const coord_result *r)
+{
+    struct taking *t = context;
+    t->session = r->session;
+    if (r->error == COORD_OK)
+        acquire(t, t->wait_ms);
+    else if (!awaits_room(t, r->error))
+        fail(t, r->error, r->detail);
+}
+
+static void open_session(struct taking *t)
+{
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.deadline_ms = gateway.deadline_ms;
+    check_start(t, coord_session_open_async(gateway.client, &options, on_opened, t));
+}
+
+/* A lock that the cell has refused to keep is released, so it must be acquired again. */
+static void try_again(struct retry *retry)
+{
+    struct taking *t = container_of(retry, struct taking, retry);
+    free(t->sequencer);
+    t->sequencer = NULL;
+    t->is_keeping = false;
+    if (t->session == NULL)
+        open_session(t);
+    else
+        acquire(t, ms_max(0, t->x->arrival_ms + t->wait_ms - loop_now_ms()));
 }
 
 static void withdraw(void *context)
@@ -126,9 +164,7 @@ void kept_take(struct exchange *x)
     gateway.waiters_count += t->wait_ms > 0;
     wakeup_init(&t->hangup, on_hangup, t);
     exchange_on_hangup(x, &t->hangup);
-    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.deadline_ms = gateway.deadline_ms;
-    check_start(t, coord_session_open_async(gateway.client, &options, on_opened, t));
+    open_session(t);
 }
 
 void kept_stop(void)

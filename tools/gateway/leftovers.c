@@ -38,11 +38,11 @@ static void on_attached(void *context, const coord_result *r)
         forget(l, r);
 }
 
-static bool holds_no_lock(const struct leftover *l, const coord_result *r)
+int64_t leftovers_locks_count(uint64_t session, const coord_result *r)
 {
-    return r->error == COORD_OK && r->sessions->count == 1 &&
-           r->sessions->sessions[0].session == l->session &&
-           r->sessions->sessions[0].locks_count == 0;
+    bool is_listed = r->error == COORD_OK && r->sessions->count == 1 &&
+                     r->sessions->sessions[0].session == session;
+    return is_listed ? (int64_t)r->sessions->sessions[0].locks_count : -1;
 }
 
 static void on_listed(struct cell_call *call, const coord_result *r)
@@ -50,8 +50,9 @@ static void on_listed(struct cell_call *call, const coord_result *r)
     struct leftover *l = container_of(call, struct leftover, call);
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     options.deadline_ms = l->ttl_ms;
-    if (!holds_no_lock(l, r) || coord_session_attach_async(gateway.client, &options, l->session,
-                                                           l->secret, on_attached, l) != COORD_OK)
+    if (leftovers_locks_count(l->session, r) != 0 ||
+        coord_session_attach_async(gateway.client, &options, l->session, l->secret, on_attached,
+                                   l) != COORD_OK)
         forget(l, r);
 }
 
@@ -64,10 +65,11 @@ static coord_error list_session(struct cell_call *call, coord_session *session, 
 void leftovers_add(const struct saved_claim *saved, uint32_t slot)
 {
     struct leftover *l = check_malloc(sizeof(*l));
-    *l = (struct leftover){.call = {.start = list_session, .done = on_listed},
-                           .session = saved->session,
-                           .ttl_ms = saved->ttl_ms,
-                           .slot = slot};
+    *l =
+        (struct leftover){.call = {.start = list_session, .done = on_listed, .kind = CALL_RECOVERY},
+                          .session = saved->session,
+                          .ttl_ms = saved->ttl_ms,
+                          .slot = slot};
     memcpy(l->secret, saved->secret, sizeof(l->secret));
     leftovers_count++;
     calls_submit_within(&l->call, l->ttl_ms);

@@ -48,6 +48,7 @@ void once_serve(struct exchange *x)
 {
     struct step *s = check_malloc(sizeof(*s));
     *s = (struct step){.call = {.start = start, .done = done}, .x = x};
+    s->call.kind = x->request.operation == OP_ONCE_CHECK ? CALL_READ : CALL_WRITE;
     gateway.calls_count++;
     calls_submit(&s->call);
 }

@@ -4,6 +4,11 @@
  *
  * The last gateway's promises ended at most a ttl after its own end. So a resumed claim counts as
  * promised for a ttl from now, and claim.c keeps its lock that long, whatever the adoption finds.
+ *
+ * Invariant: a resumed claim never frees the lock of a later claim early.
+ *
+ * If its record is outdated, a later claim may have reused its session. So the session ends within
+ * that ttl and the delay only if the cell says that it holds no lock, or only the recorded grant.
  */
 #define _GNU_SOURCE
 #include <stdlib.h>
@@ -31,7 +36,8 @@ void claim_save(struct http_claim *c)
     saved.reason = (uint8_t)c->loss.reason;
     memcpy(saved.secret, c->secret, sizeof(saved.secret));
     memcpy(saved.id, c->id, sizeof(saved.id));
-    snprintf(saved.sequencer, sizeof(saved.sequencer), "%s", coord_lock_sequencer(c->lock));
+    snprintf(saved.sequencer, sizeof(saved.sequencer), "%s",
+             c->resumed_sequencer != NULL ? c->resumed_sequencer : coord_lock_sequencer(c->lock));
     state_file_write(&c->slot, &saved);
 }
 
@@ -40,6 +46,79 @@ void claim_forget(struct http_claim *c)
     state_file_erase(c->slot);
     coord_node_close(c->node);
     free(c->resumed_sequencer);
+}
+
+/* ---- verifying ---- */
+
+static struct http_claim *claim_of(struct cell_call *call)
+{
+    return container_of(call, struct http_claim, verification);
+}
+
+static void conclude(struct http_claim *c, bool may_release)
+{
+    c->is_verifying = false;
+    if (may_release)
+        c->doubted_until_ms = 0;
+    else
+        c->release_ms = c->doubted_until_ms;
+    wakeup_set(&c->wakeup, 0);
+}
+
+static coord_error list_lock(struct cell_call *call, coord_session *session, int64_t deadline_ms)
+{
+    coord_sequencer grant = {.size = sizeof(grant)};
+    coord_error error = coord_sequencer_parse(claim_of(call)->resumed_sequencer, &grant);
+    if (error != COORD_OK)
+        return error;
+    return coord_locks_async(session, grant.path, NULL, 1, deadline_ms, calls_done, call);
+}
+
+static bool has_recorded_grant(const struct http_claim *c, const coord_lock_info *lock)
+{
+    coord_sequencer grant = {.size = sizeof(grant)};
+    CHECK(coord_sequencer_parse(c->resumed_sequencer, &grant) == COORD_OK);
+    for (size_t i = 0; i < lock->holders_count; i++)
+        if (lock->holders[i].session == c->session_id)
+            return lock->holders[i].generation == grant.generation &&
+                   strcmp(lock->path, grant.path) == 0;
+    return false;
+}
+
+static void on_lock_listed(struct cell_call *call, const coord_result *r)
+{
+    struct http_claim *c = claim_of(call);
+    conclude(c, r->error == COORD_OK && r->locks->count == 1 &&
+                    has_recorded_grant(c, &r->locks->locks[0]));
+}
+
+static coord_error list_session(struct cell_call *call, coord_session *session, int64_t deadline_ms)
+{
+    return coord_sessions_async(session, claim_of(call)->session_id - 1, 1, deadline_ms, calls_done,
+                                call);
+}
+
+static void submit(struct http_claim *c, struct cell_call call)
+{
+    c->verification = call;
+    c->verification.kind = CALL_RECOVERY;
+    calls_submit_within(&c->verification, c->doubted_until_ms - loop_now_ms());
+}
+
+static void on_session_listed(struct cell_call *call, const coord_result *r)
+{
+    struct http_claim *c = claim_of(call);
+    int64_t count = leftovers_locks_count(c->session_id, r);
+    if (count == 1)
+        submit(c, (struct cell_call){.start = list_lock, .done = on_lock_listed});
+    else /* a session that is not listed has ended, or belongs to another principal */
+        conclude(c, r->error == COORD_OK && count < 1);
+}
+
+void claim_verify(struct http_claim *c)
+{
+    c->is_verifying = true;
+    submit(c, (struct cell_call){.start = list_session, .done = on_session_listed});
 }
 
 /* ---- closing ---- */
@@ -80,6 +159,8 @@ static void on_adopted(void *context, const coord_result *r)
     c->lock = r->lock;
     if (r->error == COORD_OK && strcmp(coord_lock_sequencer(c->lock), c->resumed_sequencer) != 0)
         claim_lose(c, LOSS_UNKNOWN, c->promised_ms + c->delay_ms); /* it is a later claim's */
+    else if (r->error == COORD_OK)
+        c->doubted_until_ms = 0;
     finish(c, r->error);
 }
 
@@ -136,6 +217,7 @@ static void take(const struct saved_claim *saved, uint32_t slot)
                              .expiry_ms = end_ms,
                              .promised_ms = end_ms,
                              .release_ms = end_ms + saved->delay_ms,
+                             .doubted_until_ms = end_ms + saved->delay_ms,
                              .loss.reason = saved->reason,
                              .is_lost = !is_held};
     memcpy(c->id, saved->id, sizeof(c->id));

@@ -156,6 +156,21 @@ class Contest(unittest.TestCase):
         self.all_work()
         print(self.forced_count, "grants were forced")
         self.assertTrue(self.forced_count or length_s(20, 600) < 600)
+        self.never_did_two_work_at_once()
+
+    @cell.full_only
+    def test_nor_through_restarts_at_a_quota_without_a_session_to_spare(self):
+        self.all_work()
+        needed = sum(1 + len(STEPS) + 1 if one.gateway else 1 for one in self.contenders)
+        self.cell.ok("quota", "set", "--who", "anonymous", f"sessions={needed}")
+        self.assertEqual({one["principal"] for one in self.cell.json("session", "ls")["sessions"] if not one["own"]}, {"anonymous"})
+        self.forced_count = 0
+        for kind, op in itertools.product(RESTARTS, STEPS):
+            with self.fault(kind, "gateway", op):
+                self.all_work()
+        self.never_did_two_work_at_once()
+
+    def never_did_two_work_at_once(self):
         for op in STEPS:
             steps = sorted(step for one in self.contenders for step in one.steps[op])
             for before, after in itertools.pairwise(steps):
