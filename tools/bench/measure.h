@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "tools/bench/samples.h"
+
 /* The shapes: those of all programs are the same. */
 enum {
     KEYS = 1000,
@@ -84,14 +86,6 @@ void value_fill(void);
 void key_path(uint32_t number, char path[32]);
 
 /* ---- report.c: the line, latencies, the clock ---- */
-
-struct samples {
-    uint32_t *us;
-    size_t count, capacity;
-};
-void samples_add(struct samples *s, uint64_t ns);
-void samples_move(struct samples *to, struct samples *from);
-void samples_release(struct samples *s);
 
 __attribute__((format(printf, 1, 2))) void report(const char *format, ...);
 void report_shape(uint32_t clients, uint32_t inflight);

@@ -1,6 +1,4 @@
-/* report.c - the result, one JSON object in one line; latencies; the meter.
- *
- * p50 is element n/2 of the sorted latencies, p99 element floor(0.99 (n - 1)). */
+/* report.c - the result, one JSON object in one line; latencies; the meter. */
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <stdarg.h>
@@ -16,38 +14,6 @@ enum { LINE_BYTES = 65536, BUCKETS_OF_A_POWER = 16 };
 
 static char line[LINE_BYTES];
 static size_t line_length;
-
-/* ---- latencies ---- */
-
-void samples_add(struct samples *s, uint64_t ns)
-{
-    if (s->count == s->capacity) {
-        s->capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
-        s->us = realloc(s->us, s->capacity * sizeof *s->us);
-        if (s->us == NULL)
-            die("out of memory");
-    }
-    s->us[s->count++] = (uint32_t)(ns / 1000);
-}
-
-void samples_move(struct samples *to, struct samples *from)
-{
-    for (size_t i = 0; i < from->count; i++)
-        samples_add(to, (uint64_t)from->us[i] * 1000);
-    samples_release(from);
-}
-
-void samples_release(struct samples *s)
-{
-    free(s->us);
-    *s = (struct samples){.us = NULL};
-}
-
-static int by_value(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
 
 /* ---- the line ---- */
 
@@ -90,17 +56,12 @@ static void report_buckets(const char *prefix, const struct samples *sorted)
 
 void report_latencies(const char *prefix, struct samples *s)
 {
-    uint64_t total = 0;
     if (s->count == 0)
         return;
-    qsort(s->us, s->count, sizeof *s->us, by_value);
-    for (size_t i = 0; i < s->count; i++)
-        total += s->us[i];
-    report("\"%sp50_us\":%u,\"%sp99_us\":%u,", prefix, s->us[s->count / 2], prefix,
-           s->us[(size_t)((double)(s->count - 1) * 0.99)]);
-    report("\"%sp90_us\":%u,", prefix, s->us[(s->count - 1) * 9 / 10]);
-    report("\"%smax_us\":%u,\"%smean_us\":%llu,", prefix, s->us[s->count - 1], prefix,
-           (unsigned long long)(total / s->count));
+    struct percentiles p = samples_percentiles(s);
+    report("\"%sp50_us\":%u,\"%sp99_us\":%u,", prefix, p.p50_us, prefix, p.p99_us);
+    report("\"%sp90_us\":%u,", prefix, p.p90_us);
+    report("\"%smax_us\":%u,\"%smean_us\":%u,", prefix, p.max_us, prefix, p.mean_us);
     if (options.details)
         report_buckets(prefix, s);
 }
