@@ -11,6 +11,14 @@
 
 enum { QUIET_MS = 1000, LINE_EVERY_MS = 1000, BAR_EVERY_MS = 100, BAR_CELLS = 24, COLUMNS = 80 };
 
+/* A line counts in the unit itself, and a bar in a multiple of it. */
+static const struct {
+    const char *word, *bar_word;
+    double bar_scale;
+} units[] = {[PROGRESS_BYTES] = {"bytes", "MiB", 1024.0 * 1024.0},
+             [PROGRESS_RECORDS] = {"records", "records", 1.0},
+             [PROGRESS_MS] = {"ms", "s", 1000.0}};
+
 static int64_t monotonic_ms(void)
 {
     struct timespec now;
@@ -45,7 +53,7 @@ static int percent(const struct progress *p)
 
 static void print_line(const struct progress *p)
 {
-    const char *unit = p->unit == PROGRESS_BYTES ? "bytes" : "records";
+    const char *unit = units[p->unit].word;
 
     if (p->total == 0)
         (void)fprintf(p->out, "progress task=%s done=%" PRIu64 " unit=%s\n", p->task, p->done,
@@ -58,10 +66,9 @@ static void print_line(const struct progress *p)
 
 static void print_bar(const struct progress *p)
 {
-    bool bytes = p->unit == PROGRESS_BYTES;
-    const char *unit = bytes ? "MiB" : "records";
-    double scale = bytes ? 1024.0 * 1024.0 : 1.0;
-    int digits = bytes ? 1 : 0;
+    const char *unit = units[p->unit].bar_word;
+    double scale = units[p->unit].bar_scale;
+    int digits = p->unit == PROGRESS_RECORDS ? 0 : 1;
     char cells[BAR_CELLS + 1] = "", line[160];
 
     if (p->total == 0) {

@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-enum progress_unit { PROGRESS_BYTES, PROGRESS_RECORDS };
+enum progress_unit { PROGRESS_BYTES, PROGRESS_RECORDS, PROGRESS_MS };
 
 struct progress {
     const char *task; /* one word; borrowed. May change between updates, like `unit` */

@@ -115,6 +115,7 @@ class Watching(manual.Page):
     def test_top_console_and_doctor(self):
         own = self.scene(cell.Cell(3, options=cell.STEADY))
         self.follow("Top")
+        self.follow("Is my cell fast enough?")
         self.follow("The web console")
         own.servers[2].kill()
         own.ok("put", "/served", "1")
