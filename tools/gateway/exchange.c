@@ -11,6 +11,9 @@
 #include "tools/common/memory.h"
 #include "tools/gateway/state_file.h"
 
+/* Most requests are answered sooner, which saves the system calls that watch for a hangup. */
+enum { WATCH_DELAY_MS = 30 };
+
 static size_t buffers_bytes;
 
 struct exchange *exchange_new(struct MHD_Connection *c, const char *target)
@@ -68,16 +71,31 @@ void buffers_return(size_t bytes)
     buffers_bytes -= bytes;
 }
 
+static void start_watch(void *context)
+{
+    struct exchange *x = context;
+    loop_watch(connection_fd(x->connection), (x->is_probed ? EPOLLHUP : EPOLLRDHUP) | EPOLLONESHOT,
+               x->hangup);
+}
+
+static void stop_watch(struct exchange *x)
+{
+    if (x->watch_start.number == 0)
+        loop_forget(connection_fd(x->connection));
+    wakeup_cancel(&x->watch_start);
+}
+
 void exchange_on_hangup(struct exchange *x, struct wakeup *t)
 {
     x->hangup = t;
-    loop_watch(connection_fd(x->connection), EPOLLRDHUP | EPOLLONESHOT, t);
+    wakeup_init(&x->watch_start, start_watch, x);
+    wakeup_set(&x->watch_start, x->arrival_ms + WATCH_DELAY_MS);
 }
 
 void exchange_ignore_hangup(struct exchange *x)
 {
     if (x->hangup != NULL)
-        loop_forget(connection_fd(x->connection));
+        stop_watch(x);
     x->hangup = NULL;
 }
 
@@ -99,8 +117,8 @@ bool exchange_has_left(struct exchange *x)
         if (is_tcp(state.fd))
             (void)send(state.fd, "\n", 1, MSG_OOB | MSG_NOSIGNAL);
         if (x->hangup != NULL) {
-            loop_forget(state.fd);
-            loop_watch(state.fd, EPOLLHUP | EPOLLONESHOT, x->hangup);
+            stop_watch(x);
+            start_watch(x);
         }
         (void)poll(&state, 1, 0);
     }

@@ -20,6 +20,7 @@ struct exchange {
     struct MHD_Connection *connection; /* borrowed */
     char *target;                      /* owned; the path and the query */
     char *authority;                   /* owned; of an absolute target, else NULL */
+    struct list link;                  /* in the list of requests that server.c has gathered */
     int64_t arrival_ms;
     struct buffer body;
     size_t reserved_bytes;
@@ -27,6 +28,7 @@ struct exchange {
     bool has_headers, is_suspended, is_probed;
     bool lacks_place;      /* it would wait for a lock, but the gateway has no room for a waiter */
     struct wakeup *hangup; /* borrowed; NULL: nobody watches for one */
+    struct wakeup watch_start; /* it is set until the loop watches the socket for `hangup` */
 
     bool has_tag; /* the handler sets both for an answer with an ETag */
     uint64_t tag;

@@ -15,6 +15,10 @@ extern const char openapi_text[];
 static struct MHD_Daemon *httpd; /* owned */
 static bool has_resumed;         /* since the last run began */
 
+/* The claims and releases of one run are served together at its end. libcoord then sends them in
+ * one packet, and the leader puts them into one log entry. */
+static struct list gathered = {&gathered, &gathered};
+
 /* ---- dispatch ---- */
 
 static void serve_readiness(struct exchange *x)
@@ -41,10 +45,11 @@ static bool would_wait(const struct request *q)
 static void find_room_for_claim(struct exchange *x)
 {
     struct problem why;
-    problem_set(&why, "the gateway has %zu claims; see --max-claims", gateway.claims_max);
     x->lacks_place = would_wait(&x->request) && gateway.claims_count >= gateway.claims_max;
-    if (gateway.claims_count - gateway.waiters_count >= gateway.claims_max)
-        answer_error(x, COORD_ERR_THROTTLED, why.text);
+    if (gateway.claims_count - gateway.waiters_count < gateway.claims_max)
+        return;
+    problem_set(&why, "the gateway has %zu claims; see --max-claims", gateway.claims_max);
+    answer_error(x, COORD_ERR_THROTTLED, why.text);
 }
 
 /* Answers the exchange if it returns false. */
@@ -81,6 +86,13 @@ static const struct handler {
     [OP_ONCE_RECORD] = {once_serve, true},
 };
 
+static void serve(struct exchange *x)
+{
+    const struct handler *handler = &handlers[x->request.operation];
+    if (!handler->is_bounded || has_room(x))
+        handler->serve(x);
+}
+
 static void dispatch(struct exchange *x, const char *method)
 {
     const struct request_text text = {.method = method,
@@ -91,13 +103,14 @@ static void dispatch(struct exchange *x, const char *method)
     struct problem why;
     x->arrival_ms = loop_now_ms();
     unsigned status = request_parse(&text, &x->request, &why);
-    const struct handler *handler = &handlers[x->request.operation];
     if (status != MHD_HTTP_OK)
         answer_refusal(x, status, COORD_ERR_INVALID, why.text);
     else if (web_header(x->connection, "Content-Range") != NULL)
         answer_error(x, COORD_ERR_INVALID, "Content-Range: a node is written whole");
-    else if (!handler->is_bounded || has_room(x))
-        handler->serve(x);
+    else if (x->request.operation == OP_CLAIM || x->request.operation == OP_RELEASE)
+        list_append(&gathered, &x->link);
+    else
+        serve(x);
 }
 
 /* ---- libmicrohttpd's callbacks ---- */
@@ -193,6 +206,11 @@ void server_run(void)
 {
     has_resumed = false;
     (void)MHD_run(httpd);
+    while (!list_empty(&gathered)) {
+        struct exchange *x = container_of(gathered.next, struct exchange, link);
+        list_remove(&x->link);
+        serve(x);
+    }
 }
 
 /* A connection that is reset in the backlog would leave open whether its write was applied. */
