@@ -83,6 +83,16 @@ def cpu_s(folder: str) -> float:
     return cpu_s_of(pids_in(folder))
 
 
+def threads_cpu_ns(folder: str) -> dict[str, int]:
+    """Returns the CPU time of each thread of those servers, by its id."""
+    found = {}
+    for pid in pids_in(folder):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as file:
+                found[thread] = int(file.read().split()[0])
+    return found
+
+
 def disk_bytes(folder: str) -> int:
     """How much was written to the block device that holds the folder; 0 if there is none."""
     os.sync()

@@ -9,7 +9,7 @@ from workloads import (BYZANTINE, CELLS, COLD_START, ETCD, ETCD_TLS, FAILOVER, I
 
 P50, RATE, CPU = "p50_us", "ops_per_s", "server_cpu_pct"
 RSS, PER_SESSION, CACHED = "server_rss_kib", "servers_bytes_per_session", "thousand_p50_us"
-P99, DISK = "p99_us", "disk_bytes_per_op"
+P99, DISK, BUSIEST = "p99_us", "disk_bytes_per_op", "busiest_thread_us"
 
 
 class Entry(NamedTuple):
@@ -141,6 +141,12 @@ USES = Table("uses", [
     *_steady(3000, 1, 600, 3),
     *_steady(10000, 0, 188),
 ])
+
+# etcd has no such row, because Go moves its work between threads.
+THREADS = Table("threads", _all([
+    Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
+    Row("... for a read", "read-throughput-100x1", BUSIEST, stale=True),
+], against=(ZOOKEEPER,), beside="", budget_s=0))
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),
                          Row(f"{_SESSION}, of 300", "sessions-300conns", PER_SESSION, 0.3, 30, 1)],

@@ -16,7 +16,7 @@ import distance
 import health
 import installed
 import tls
-from machine import STOP_S, await_ends, cpu_s, disk_bytes, pids_in, rss_kib, run
+from machine import STOP_S, await_ends, cpu_s, disk_bytes, pids_in, rss_kib, run, threads_cpu_ns
 from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, KEYS, OURS_TLS, RELAYED, RELEASE,
                        Workload)
 
@@ -69,6 +69,12 @@ class Service:
             return {"server_cpu_pct": 100 * (cpu_s(self.folder) - before) / (time.monotonic() - began)}
         if workload.distant:
             return distance.measure([*self.tool(), *workload.arguments.split()])
+        if workload.by_thread:
+            before = threads_cpu_ns(self.folder)
+            line = self._generate(workload, placement, turn)
+            spent = [ns - before.get(thread, 0) for thread, ns in threads_cpu_ns(self.folder).items()]
+            # The turn also has untimed load, so only the thread's share is taken from it.
+            return line | {"busiest_thread_us": max(spent) / sum(spent) * 1e6 * line["server_cpu_s"] / max(line["ops"], 1)}
         if not workload.steady:
             return self._generate(workload, placement, turn)
         if not self.has_keys:
@@ -273,17 +279,21 @@ class Peer(Service):
         with open(os.path.join(self.folder, "endpoints"), encoding="ascii") as file:
             return file.read().strip()
 
+    @property
+    def certificates(self) -> str:
+        """The folder of the client's certificate, or "" without TLS."""
+        return f"{self.folder}/tls" if self.name == ETCD_TLS else ""
+
+    def leader(self) -> str:
+        """Returns the endpoint of the server that leads etcd or ZooKeeper."""
+        return self._cluster("leader").strip()
+
     def tool(self) -> list[str]:
         """etcdctl is told only of the leader."""
-        etcdctl = installed.etcd("etcdctl")
-        for server in json.loads(run([etcdctl, "--endpoints", self.endpoints, "endpoint", "status", "-w", "json"],
-                                     RESUME_S)):
-            if server["Status"].get("leader") == server["Status"]["header"]["member_id"]:
-                return [etcdctl, "--endpoints", server["Endpoint"]]
-        raise RuntimeError("etcd has no leader")
+        return [installed.etcd("etcdctl"), "--endpoints", self.leader()]
 
     def program(self, workload=None):
-        secure = ["env", f"ETCD_LOAD_TLS={self.folder}/tls"] if self.name == ETCD_TLS else []
+        secure = ["env", f"ETCD_LOAD_TLS={self.certificates}"] if self.certificates else []
         return [*secure, *self._loader(workload), "--endpoints", self.endpoints, "--pids", self.folder]
 
     def placement(self, placement):

@@ -32,6 +32,7 @@ class Workload:
     limit_s: float = 30     # a longer turn has failed
     distant: bool = False   # the arguments are those of coordctl and etcdctl, which run far from the servers
     steady: bool = False    # it needs KEYS, and the bytes that reach the disk are counted
+    by_thread: bool = False  # the CPU time of the servers' busiest thread is measured too
 
     @property
     def command(self) -> list[str]:
@@ -49,7 +50,7 @@ KEYS = Workload("write-keys", limit_s=120)
 def _flows(kind: str, count: int) -> list[Workload]:
     return [Workload(f"{kind}-latency", f"--details --count {count}", LEADER),
             Workload(f"{kind}-throughput-1000", f"--details {_TIMED}"),
-            Workload(f"{kind}-throughput-100x1", _TIMED),
+            Workload(f"{kind}-throughput-100x1", _TIMED, by_thread=True),
             Workload(f"{kind}-throughput-1000x1", "--seconds 0.8 --clients 1000 --inflight 1000",
                      program=f"{kind}-throughput")]
 
