@@ -11,15 +11,15 @@
 #include "tools/web/web.h"
 
 enum {
-    BODY_BYTES_MAX = 256 << 10,    /* beyond it 413 */
-    BUFFERS_BYTES_MAX = 64 << 20,  /* of all bodies, answers and values; beyond it 429 */
-    BUFFER_BYTES_EXEMPT = 2 << 10, /* a smaller one is never refused, so renewals go on */
+    BODY_BYTES_MAX = 256 << 10,    /* a larger body gets 413 */
+    BUFFERS_BYTES_MAX = 64 << 20,  /* limits all bodies, answers and values together */
+    BUFFER_BYTES_EXEMPT = 2 << 10, /* so small a body, such as a renewal's, always fits */
 };
 
 struct exchange {
     struct MHD_Connection *connection; /* borrowed */
     char *target;                      /* owned; the path and the query */
-    char *authority;                   /* owned; of an absolute target, else NULL */
+    char *authority;                   /* owned; the host of an absolute target, or NULL */
     struct list link;                  /* in the list of requests that server.c has gathered */
     int64_t arrival_ms;
     struct buffer body;
@@ -27,10 +27,10 @@ struct exchange {
     struct request request;
     bool has_headers, is_suspended, is_probed;
     bool lacks_place;      /* it would wait for a lock, but the gateway has no room for a waiter */
-    struct wakeup *hangup; /* borrowed; NULL: nobody watches for one */
+    struct wakeup *hangup; /* borrowed; fires if the client leaves; may be NULL */
     struct wakeup watch_start; /* it is set until the loop watches the socket for `hangup` */
 
-    bool has_tag; /* the handler sets both for an answer with an ETag */
+    bool has_tag; /* the handler sets this and `tag` for an answer with an ETag */
     uint64_t tag;
     unsigned status;               /* 0 until it is answered */
     struct MHD_Response *response; /* owned until it is queued */
@@ -40,32 +40,39 @@ struct exchange *exchange_new(struct MHD_Connection *c, const char *target);
 void exchange_free(struct exchange *x);
 /* Raises the exchange's share of the buffers to `bytes`, or answers 429 and returns false. */
 bool exchange_reserve(struct exchange *x, size_t bytes);
-/* The same for further bytes that outlast the exchange, until buffers_return. `bytes` is 0 or
- * above BUFFER_BYTES_EXEMPT. */
+/* Reserves `bytes` of the buffers until buffers_return, even beyond the end of the exchange. If
+ * they do not fit, it answers 429 and returns false. `bytes` is 0 or above BUFFER_BYTES_EXEMPT. */
 bool exchange_reserve_lasting(struct exchange *x, size_t bytes);
+/* Gives back reserved bytes of the buffers. */
 void buffers_return(size_t bytes);
-/* Fires the wakeup if the client closes its connection, or only its sending side, before the
- * answer. */
+/* Makes the wakeup fire if the client closes its connection, or only its sending side, before the
+ * answer. The watch begins 30 ms after the arrival of the request. */
 void exchange_on_hangup(struct exchange *x, struct wakeup *t);
-/* Call it before the wakeup is freed, unless the exchange is answered by then. */
+/* Undoes exchange_on_hangup. Call it before you free the wakeup of an unanswered exchange. */
 void exchange_ignore_hangup(struct exchange *x);
-/* Whether the client can no longer receive the answer, even if the loop has not reported that yet.
- * If that takes a round trip to find out, the wakeup fires again. */
+/* Returns whether the client can no longer receive the answer. If that takes a round trip to find
+ * out, it returns false, and the wakeup of exchange_on_hangup reports the hangup later. */
 bool exchange_has_left(struct exchange *x);
 
+/* Answers with the status and a copy of the bytes, whose Content-Type is `type`. */
 void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes);
 void answer_empty(struct exchange *x, unsigned status);
-/* Frees the object. */
+/* Answers with the status and the object as one line of JSON, and frees the object. */
 void answer_json(struct exchange *x, unsigned status, cJSON *object);
-/* The same with status 200, or 429 if the buffers have no room for it. */
+/* Answers 200 with the object, or 429 if the buffers have no room for it. Frees the object. */
 void answer_large_json(struct exchange *x, cJSON *object);
+/* Returns a new object with the fields "error" and "text". */
 cJSON *refusal_json(coord_error error, const char *text);
+/* Answers with the status, and a body that has the error and the text. */
 void answer_refusal(struct exchange *x, unsigned status, coord_error error, const char *text);
-/* The same with the usual status of the error. */
+/* Answers with the HTTP status that belongs to the error, and a body that has the error and the
+ * text. */
 void answer_error(struct exchange *x, coord_error error, const char *text);
-/* The same for a write, which may have been applied before its session expired. */
+/* Answers a failed write with its error. An expired session is reported as MAYBE_APPLIED, because
+ * the write may have come first. */
 void answer_write_error(struct exchange *x, const coord_result *r);
-/* Adds "token" and "sequencer"; for NULL they are 0 and empty. Returns the object. */
+/* Adds the fields "token" and "sequencer" to the object, and returns it. If `sequencer` is NULL,
+ * they are 0 and empty. */
 cJSON *grant_json(cJSON *object, const char *sequencer);
 
 #endif

@@ -7,24 +7,25 @@
 #include "libcoord/base/avl.h"
 #include "libcoord/base/list.h"
 
-/* A callback that runs once at a time, or earlier if its descriptor has an event. */
+/* A callback that runs once when its time has come, or earlier if its descriptor has an event. */
 struct wakeup {
-    struct avl_node by_time; /* while it is set */
+    struct avl_node by_time; /* in the tree of scheduled wakeups */
     int64_t due_ms;
-    uint64_t number; /* of its setting, which orders equal times; 0: it is not set */
+    uint64_t number; /* orders the wakeups of equal times; 0 if it is not scheduled */
     void (*fire)(void *context);
     void *context; /* borrowed while the wakeup is set */
 };
 
 void wakeup_init(struct wakeup *t, void (*fire)(void *context), void *context);
-/* Replaces an earlier setting. */
+/* Schedules the wakeup for the time `due_ms` of loop_now_ms, in place of any earlier time. */
 void wakeup_set(struct wakeup *t, int64_t due_ms);
 void wakeup_cancel(struct wakeup *t);
 
-/* The slower of the lease clocks, so no promise ends early and no elapsed time is overstated. */
+/* Returns the time of the slower lease clock, so that no promise ends early. */
 int64_t loop_now_ms(void);
 bool loop_init(void);
-/* These epoll events make the wakeup due, until loop_forget. With NULL they only end the turn. */
+/* Fires the wakeup whenever `fd` has one of these epoll events, until loop_forget. If `t` is NULL,
+ * an event only ends the wait of loop_iterate. */
 void loop_watch(int fd, uint32_t events, struct wakeup *t);
 void loop_forget(int fd);
 /* Waits at most `wait_ms` for an event, and fires the wakeups that are due. */

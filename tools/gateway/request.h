@@ -52,7 +52,7 @@ struct request_text {
     struct slice body;
 };
 
-/* The texts are owned and UTF-8. What was not given is NULL or 0. */
+/* A parsed request. It owns its texts, which are UTF-8. A field that was not given is NULL or 0. */
 struct request {
     enum operation operation;
     char *path, *id, *value, *note, *sequencer, *seen;
@@ -62,10 +62,11 @@ struct request {
     char allow[sizeof("GET, PUT, DELETE")]; /* the methods of the route */
 };
 
-/* Returns the path and the query of a target. The authority of an absolute one (RFC 9112, 3.2.2)
- * points into the target; of any other, its `data` is NULL. */
+/* Returns the path and the query of a target. For an absolute target (RFC 9112, 3.2.2),
+ * `ret_authority` gets its host and port; otherwise its `data` is NULL. */
 const char *request_split_target(const char *target, struct slice *ret_authority);
-/* Returns the status 200, or 400, 404 or 405 with a reason. Release `q` in each case. */
+/* Parses and checks a request into `q`. Returns the status 200, or else 400, 404 or 405 with the
+ * reason in `why`. The caller releases `q` in each case. */
 unsigned request_parse(const struct request_text *text, struct request *q, struct problem *why);
 void request_release(struct request *q);
 bool tags_match(const struct tags *tags, uint64_t tag);

@@ -24,16 +24,18 @@ struct saved_claim {
     char sequencer[SAVED_SEQUENCER_BYTES];
 };
 
-/* Creates the folder if it is missing, and waits briefly for a gateway that is ending. On a full
- * disk it succeeds, but the file is not kept. */
+/* Opens and locks the state file in `folder`, and creates both if they are missing. It waits up to
+ * 3 s for a gateway that is ending. On a full disk it returns true, but saves no claims. */
 bool state_file_open(const char *folder, struct problem *why);
-/* False without --state-dir, and after a write has failed. */
+/* Returns whether claims are being saved. That is false without --state-dir, and after a write has
+ * failed. */
 bool state_file_is_kept(void);
-/* Call it once, before any write. `take` gets each claim with its slot, and must not write. */
+/* Calls `take` with each saved claim and its slot. Call it once, before any write; `take` must not
+ * write. */
 void state_file_read(void (*take)(const struct saved_claim *saved, uint32_t slot));
-/* Gives the claim a slot if `*slot` is 0. */
+/* Writes the claim to its slot. If `*slot` is 0, it first stores a free slot there. */
 void state_file_write(uint32_t *slot, const struct saved_claim *saved);
-/* Accepts 0. */
+/* Clears the slot, and makes it free for another claim. Does nothing for slot 0. */
 void state_file_erase(uint32_t slot);
 
 #endif
