@@ -32,6 +32,7 @@ def _options(description: str | None, rows: list[Row], out: str, jvm_warmup_s: f
     for name, text in (("main", "only the main rows"), ("quick", "two turns of the main rows"),
                        ("resume", "add turns to the last run in --out"),
                        ("show", "print the tables of the last run in --out"),
+                       ("as-page", "print tables as the manual has them, without targets and the last release"),
                        ("page", f"write that run into {PAGE.name}")):
         parser.add_argument(f"--{name}", action="store_true", help=text)
     parser.add_argument("--agree", metavar="FILE", help="compare that run with the last other one in FILE")
@@ -161,7 +162,7 @@ def _command(tables: list[Table], rows: list[Row], options: argparse.Namespace) 
     else:
         for each in tables:
             some = [row for row in each.rows if row.workload in options.workloads and (row.main or not options.main)]
-            for line in table.figures(results, some, True) + table.costs(results, some, True):
+            for line in table.figures(results, some, not options.as_page) + table.costs(results, some, not options.as_page):
                 print(line)
         print(table.origin(results))
     missing = {f"{name} {row.workload}" for row in rows for name in row.services if not options.show
