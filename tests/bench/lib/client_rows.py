@@ -109,7 +109,7 @@ def beside_peer(peer: str, commands: dict[Language, list[str]], options: argpars
             with (
                 languages.program(command, **environment) as ours,
                 languages.program(
-                    [*command, servers.leader()], ETCD_LOAD_TLS=servers.certificates, **environment
+                    [*command, servers.leader_endpoint()], ETCD_LOAD_TLS=servers.certificates, **environment
                 ) as other,
             ):
                 for shape in SHAPES:

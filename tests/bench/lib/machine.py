@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+import pathlib
 import resource
 import select
 import shlex
@@ -84,12 +85,13 @@ def cpu_s(folder: str) -> float:
 
 
 def threads_cpu_ns(folder: str) -> dict[str, int]:
-    """Returns the CPU time of each thread of those servers, by its id."""
+    """Returns the CPU time of each thread of those servers, by its id and name."""
     found = {}
     for pid in pids_in(folder):
         for thread in os.listdir(f"/proc/{pid}/task"):
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as file:
-                found[thread] = int(file.read().split()[0])
+            with contextlib.suppress(OSError):
+                name, times = (pathlib.Path(f"/proc/{pid}/task/{thread}", file).read_text("latin-1") for file in ("comm", "schedstat"))
+                found[f"{thread} {name}"] = int(times.split()[0])
     return found
 
 

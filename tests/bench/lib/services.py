@@ -72,9 +72,10 @@ class Service:
         if workload.by_thread:
             before = threads_cpu_ns(self.folder)
             line = self._generate(workload, placement, turn)
-            spent = [ns - before.get(thread, 0) for thread, ns in threads_cpu_ns(self.folder).items()]
+            spent = {thread: ns - before.get(thread, 0) for thread, ns in threads_cpu_ns(self.folder).items()}
+            busiest = max(ns for thread, ns in spent.items() if "Compiler" not in thread)  # a JVM's compilers serve no request
             # The turn also has untimed load, so only the thread's share is taken from it.
-            return line | {"busiest_thread_us": max(spent) / sum(spent) * 1e6 * line["server_cpu_s"] / max(line["ops"], 1)}
+            return line | {"busiest_thread_us": busiest / sum(spent.values()) * 1e6 * line["server_cpu_s"] / max(line["ops"], 1)}
         if not workload.steady:
             return self._generate(workload, placement, turn)
         if not self.has_keys:
@@ -284,13 +285,13 @@ class Peer(Service):
         """The folder of the client's certificate, or "" without TLS."""
         return f"{self.folder}/tls" if self.name == ETCD_TLS else ""
 
-    def leader(self) -> str:
+    def leader_endpoint(self) -> str:
         """Returns the endpoint of the server that leads etcd or ZooKeeper."""
         return self._cluster("leader").strip()
 
     def tool(self) -> list[str]:
         """etcdctl is told only of the leader."""
-        return [installed.etcd("etcdctl"), "--endpoints", self.leader()]
+        return [installed.etcd("etcdctl"), "--endpoints", self.leader_endpoint()]
 
     def program(self, workload=None):
         secure = ["env", f"ETCD_LOAD_TLS={self.certificates}"] if self.certificates else []
