@@ -9,7 +9,7 @@ import signal
 import socket
 import time
 import unittest
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 
 from support import cell
 from support.schedules import NIGHTLY, Scene
@@ -76,6 +76,14 @@ class States(Scene):
         self.assertEqual((self.state(at="12T04:00Z"), self.ran(NIGHTLY, "--try")), ("paused", ""))
         self.cell.ok("unlock", sequencer)
         self.assertEqual(self.state(), "overdue")
+
+    def test_a_pause_shows_its_end_and_its_reason(self):
+        self.cell.ok("lock", "--keep=1h", "--note", 'the "%s" moves', self.path)
+        pause = self.cell.json("job", "ls", self.path)["jobs"][0]["paused"]
+        self.assertEqual(pause["note"], 'the "%s" moves')
+        self.assertAlmostEqual(pause["until_ms"] - pause["since_ms"], 3_600_000, delta=60_000)
+        until = datetime.fromtimestamp(pause["until_ms"] // 1000, timezone.utc)
+        self.assertIn(f'until {until:%FT%TZ}: the "%s" moves\n', self.cell.ok("job", "ls", self.path))
 
 
 class Output(Scene):

@@ -24,6 +24,8 @@ struct listed_job {
     char *holder;   /* owned; the host that holds the lock, or who keeps it; NULL: nobody */
     int64_t held_since_ms;
     bool is_kept;
+    int64_t kept_until_ms;
+    char *kept_note; /* owned; NULL unless `is_kept` */
     enum health health;
 };
 

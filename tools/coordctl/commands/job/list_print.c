@@ -25,9 +25,11 @@ static void add_detail(struct table *t, const struct listed_job *job)
 {
     const struct job_start *last = &job->record.last;
     char when[UNITS_TIME_BYTES];
-    if (job->holder != NULL)
-        table_add(t, "%s %s since %s", job->is_kept ? "kept by" : "runs on", job->holder,
-                  time_text(job->held_since_ms, when));
+    if (job->is_kept)
+        table_add(t, "kept by %s until %s%s%s", job->holder, time_text(job->kept_until_ms, when),
+                  job->kept_note[0] != '\0' ? ": " : "", job->kept_note);
+    else if (job->holder != NULL)
+        table_add(t, "runs on %s since %s", job->holder, time_text(job->held_since_ms, when));
     else if (last->tick_ms <= job->record.success.tick_ms || job->health == HEALTH_RUNNING)
         table_add(t, "%s", "");
     else if (last->exit_code == JOB_NO_EXIT_CODE)
@@ -99,6 +101,10 @@ static void add_job(cJSON *object, const struct listed_job *job)
         cJSON *holder = cJSON_AddObjectToObject(object, job->is_kept ? "paused" : "running");
         json_add_text(holder, job->is_kept ? "principal" : "host", job->holder);
         json_add_u64(holder, "since_ms", (uint64_t)job->held_since_ms);
+        if (job->is_kept) {
+            json_add_u64(holder, "until_ms", (uint64_t)job->kept_until_ms);
+            json_add_text(holder, "note", job->kept_note);
+        }
     }
 }
 
