@@ -24,6 +24,13 @@ REPORTS_PY = """def send_report(grant):
     with open("ticks", "a") as file:
         print(grant.tick.isoformat(), file=file)
 """
+SLOW_REPORTS_PY = """import os, time
+def send_report(grant):
+    print("begun", flush=True)
+    while not os.path.exists("interrupted"):
+        time.sleep(0.02)
+    grant.lost.wait(1)  # a close of the cell would come in this time
+"""
 REPORTS_JS = """import { appendFileSync } from "node:fs";
 export const sendReport = (grant) => appendFileSync("ticks", `${grant.tick.getTime()}\\n`);
 """
@@ -171,6 +178,17 @@ class Python(Page):
     def test_apscheduler(self):
         self.write("main.py", self.documented("APScheduler", "python"), {"hour=3": 'second="*"', "24 * 3600": "3"})
         self.runs_once_per_tick(sys.executable, "main.py", PYTHONPATH=self.path)
+
+    def test_ctrl_c_lets_a_running_job_record_its_tick(self):
+        self.write("reports.py", SLOW_REPORTS_PY)
+        self.write("main.py", self.documented("APScheduler", "python"), {"hour=3": 'second="*"'})
+        environment = {**package.environment(self.cell), "PYTHONPATH": self.path}
+        with cell.Running([sys.executable, "main.py"], cwd=self.folder, env=environment) as run:
+            cell.until(lambda: run.said() and "running instances" in run.complained(), 60, "the scheduler knows that the job runs")
+            run.signal(signal.SIGINT)
+            self.write("interrupted", "")
+            run.wait()
+        self.assertEqual([job["state"] for job in self.cell.json("job", "ls", "/jobs")["jobs"]], ["ok"])
 
     def test_an_uneven_schedule(self):
         self.write("main.py", self.documented("An uneven schedule", "python"),
