@@ -12,14 +12,16 @@
 
 struct audit;
 
-/* `dir` is borrowed until audit_close. NULL if the thread cannot be created. */
+/* Starts the thread that writes the audit log in `dir`, which is borrowed until audit_close.
+ * Returns NULL if the thread cannot be created. */
 struct audit *audit_open(const char *dir);
-/* Writes what is queued, and the pending counts. Accepts NULL. */
+/* Writes the queued lines and the pending counts, stops the thread and frees `audit`. Accepts
+ * NULL. */
 void audit_close(struct audit *audit);
 
 void audit_write(struct audit *audit, enum audit_class class, const char *event,
                  const struct log_field *fields, size_t count);
-/* Executes an EFFECT_AUDIT. */
+/* Queues the audit entry that an EFFECT_AUDIT carries. */
 void audit_write_effect(struct audit *audit, const struct effect *e);
 
 #define AUDIT_FIELDS_(audit, class, event, ...)                               \

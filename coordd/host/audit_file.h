@@ -9,7 +9,8 @@
 
 enum { AUDIT_FILES = 4, AUDIT_FILE_BYTES_MAX = 16 * 1024 * 1024 };
 
-/* Removes what it has written from the front of `lines`. No line may exceed file_bytes_max. */
+/* Appends `lines` to the file, and rotates the file when it is full. Removes what it has written
+ * from the front of `lines`. No line may exceed file_bytes_max. */
 int audit_file_append(const char *path, size_t file_bytes_max, struct buffer *lines);
 int audit_file_sync(const char *path);
 

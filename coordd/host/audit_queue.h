@@ -13,10 +13,10 @@
 
 enum {
     AUDIT_REPEAT_MS = 60000,
-    AUDIT_REPEATS_MAX = 1024,        /* different refusals; the oldest is written and forgotten */
+    AUDIT_REPEATS_MAX = 1024,        /* distinct refusals; beyond it the oldest is written */
     AUDIT_REFUSALS_PER_SECOND = 100, /* lines; further entries are dropped */
-    AUDIT_QUEUE_BYTES_MAX = 4 * 1024 * 1024, /* further entries are dropped, ... */
-    AUDIT_QUEUE_BYTES_ADMIN = 1024 * 1024,   /* ... but AUDIT_CLASS_ADMIN has this much more */
+    AUDIT_QUEUE_BYTES_MAX = 4 * 1024 * 1024, /* beyond it entries are dropped */
+    AUDIT_QUEUE_BYTES_ADMIN = 1024 * 1024,   /* extra room for AUDIT_CLASS_ADMIN */
 };
 
 struct audit_time {
@@ -25,8 +25,8 @@ struct audit_time {
 
 struct audit_queue {
     struct buffer lines;       /* the writer takes it, together with admin_lines */
-    struct buffer admin_lines; /* copies of those of AUDIT_CLASS_ADMIN */
-    struct avl repeats;        /* by text */
+    struct buffer admin_lines; /* copies of the lines of AUDIT_CLASS_ADMIN */
+    struct avl repeats;        /* recent refusals, by text */
     struct list due;           /* the same, by deadline */
     int64_t second_ends_ns;
     uint32_t second_lines;
@@ -35,12 +35,14 @@ struct audit_queue {
 };
 
 void audit_queue_init(struct audit_queue *q);
-/* `text`: the line without its time and newline. */
+/* Queues an entry, or only counts it if it repeats a refusal or exceeds a limit. `text` is the line
+ * without its time and newline. */
 void audit_queue_add(struct audit_queue *q, enum audit_class class, const char *text,
                      struct audit_time time);
-/* Writes the counts that are due. Returns the next deadline, or NEVER_NS. */
+/* Queues lines for the repeat and drop counts that are due. Returns the next deadline, or
+ * NEVER_NS. */
 int64_t audit_queue_tick(struct audit_queue *q, struct audit_time time);
-/* Writes all counts, and frees everything except the lines. */
+/* Queues lines for all pending counts, and frees everything except the lines. */
 void audit_queue_finish(struct audit_queue *q, struct audit_time time);
 
 #endif

@@ -10,9 +10,11 @@ struct state;
 
 struct connection_quotas *connection_quotas_new(void);
 void connection_quotas_free(struct connection_quotas *all);
-/* On the network thread. Copies only if a quota on principals has changed. */
+/* Copies the connection limits from the state, if a quota on principals has changed. Call it on the
+ * network thread. */
 void connection_quotas_update(struct connection_quotas *all, const struct state *state);
-/* An rpc_connection_quota, for any thread. */
+/* Returns how many connections the principal may have, or QUOTA_NONE. It is an
+ * rpc_connection_quota, and any thread may call it. */
 uint64_t connection_quotas_limit(void *all, const char *principal);
 
 #endif

@@ -5,14 +5,14 @@
 #include "coordd/replica/engine.h"
 #include "coordd/settings/config.h"
 
-/* All borrowed for the call. */
+/* The inputs of engine_new, all borrowed for the call. */
 struct engine_start {
     const struct serve_config *settings;
     const struct replica_config *config;
     const struct replica_durable *durable;
 };
 
-/* Returns an exit status, and has logged a failure. */
+/* Creates a replica in *ret. Returns an exit status, and logs any failure. */
 typedef int engine_new(const struct engine_start *start, struct engine **ret);
 
 engine_new engine_new_paxos;

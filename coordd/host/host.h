@@ -26,75 +26,88 @@ struct host;
 struct host_options {
     const struct serve_config *config;
     const struct host_parts *parts;
-    /* From any thread, at most once: the cell has ended with this exit status. */
+    /* Reports that the cell has ended with this exit status. Any thread may call it, at most
+     * once. */
     void (*ended)(void *context, int status);
-    /* Answers a request that is for the process. May be NULL; false: the request is the cell's. */
+    /* Answers a request that is addressed to the process, or returns false if the request is for
+     * the cell. May be NULL. */
     bool (*intercept)(void *context, struct rpc *rpc, const struct replica_event *event);
     void *context;
 };
 
-/* NULL if no thread can be created. */
+/* Creates a host, and starts its disk watchdog. Returns NULL if the thread cannot be created. */
 struct host *host_new(const struct host_options *options);
-/* It is closed, or was never loaded. Accepts NULL. */
+/* Frees a host that is closed or was never loaded. Accepts NULL. */
 void host_free(struct host *h);
 
-/* Like store_peek, under the watchdog. For any one thread. False: it cannot be read. */
+/* Reads the directory's identity with store_peek, under the watchdog. Returns false if it cannot be
+ * read. Any one thread may call it. */
 bool host_peek(struct host *h, struct store_identity *ret);
-/* Log lines name the cell from now on. `name` is borrowed until host_free. */
+/* Sets the cell name for this host's log lines. `name` is borrowed until host_free. */
 void host_set_name(struct host *h, const char *name);
 
-/* These two return an exit status, and have logged a failure. host_close follows in any case. */
+/* Loads the replica from its directory, and opens the audit log. This and host_open return an exit
+ * status, and have logged a failure. Call host_close later in any case. */
 int host_load(struct host *h);
-/* Joins the port, and starts the threads. `reloader` is NULL without TLS. All are borrowed. */
+/* Registers the cell with the port, and starts its threads. Returns an exit status. `reloader` is
+ * NULL without TLS. The arguments are borrowed. */
 int host_open(struct host *h, struct port *port, struct port_cell *cell, struct reloader *reloader,
               const char *listen);
 
-/* While it is loaded. */
+/* Returns the identity stored in the directory. This and the next three need a loaded host. */
 const struct store_identity *host_identity(const struct host *h);
 const struct cell_config *host_members(const struct host *h);
 const struct loaded *host_loaded(const struct host *h);
 bool host_is_linked(const struct host *h, uint32_t id);
-/* Raises its epoch's mark. It waits for one sync if the mark changes. */
+/* Raises the stored mark of the host's epoch to `mark`. Waits for one sync if the mark changes. */
 void host_mark_epoch(struct host *h, enum epoch_mark mark);
-/* This member's address in the list, or "". */
+/* Returns this member's address in the member list, or "" if it is not listed. */
 const char *host_address(const struct host *h);
-/* A memory cell has removed this member. That is no fault: the host is to be closed. */
+/* True if a memory cell has removed this member. That is not a fault, so close the host as
+ * usual. */
 bool host_is_removed(const struct host *h);
-/* The seats on disk that it fills as a leader. False: this kind of cell has none. */
+/* Tells the replica which seats of a cell on disk it should fill when it leads. Returns false if
+ * this kind of cell has no seats. */
 bool host_set_seats(struct host *h, const struct listed_seats *seats);
-/* Only before reloader_start. Later, host_step passes the lists to the reloader's thread. */
+/* Puts the revocation lists of the cell's state in force. Call it only before reloader_start;
+ * later, host_step passes the lists to the reloader's thread. */
 void host_load_revocations(struct host *h, struct reloader *reloader);
 
-/* For the caller to fill, also while the host is closed. */
+/* Returns the epoch status, which the caller fills in. It is also valid while the host is
+ * closed. */
 struct epoch_status *host_epoch_status(struct host *h);
 
-/* When host_step is due at the latest. NEVER_NS unless the host is open. */
+/* Returns the deadline for the next host_step, or NEVER_NS if the host is not open. */
 int64_t host_wake_at_ns(const struct host *h);
-/* After each port_poll, with the present time. Returns the time of its end, which is `now_ns` if
- * there was nothing to do. Does nothing unless the host is open; so do the next two. */
+/* Steps the replica if it has work, and handles a fault. Call it after each port_poll, with the
+ * current time. Returns the time at which the step ended, or `now_ns` if there was none. Does
+ * nothing unless the host is open. */
 int64_t host_step(struct host *h, int64_t now_ns);
-/* Several times a second: brings up to date what status answers and the listener know. */
+/* Refreshes the transport status and the listener's connection quotas, if the host is open. Call it
+ * several times a second. */
 void host_look(struct host *h);
-/* The process is about to end: a leader steps down, and a hung disk is given up sooner. */
+/* Prepares for the end of the process: shortens the disk timeout, and makes a leader step down. */
 void host_stop(struct host *h);
 
-/* Ends the links and streams with `text`, if it is open. */
+/* Closes the host's peer links and client streams with the message `text`, if the host is open. */
 void host_disconnect(struct host *h, const char *text);
-/* Finishes the transaction under way, and releases the directory. */
+/* Finishes the current transaction, stops the disk threads and releases the directory. */
 void host_close(struct host *h);
 
 /* ---- for any thread ---- */
 
-/* Ends the cell for a reason that has been logged. */
+/* Gives the host a fault with this exit status, which stops the cell. The caller logs the
+ * reason. */
 void host_fail(struct host *h, int status);
-/* 0, or the exit status of its fault. */
+/* Returns the exit status of the host's fault, or 0 if it has none. */
 int host_fault(const struct host *h);
-/* A constant that explains such a status, such as "its disk hangs". */
+/* Returns a constant that explains the exit status of a fault, such as "its disk hangs". */
 const char *host_fault_text(int status);
 
-/* Notes a refused connection in the audit log. False: the host has none at present. */
+/* Records a refused connection in the audit log. Returns false if the log is not open, or the host
+ * has a fault. */
 bool host_audit_refusal(struct host *h, const char *from, const char *who, const char *reason);
-/* The most connections that the cell allows this principal. */
+/* Returns how many connections the cell allows this principal, or QUOTA_NONE. */
 uint64_t host_connection_quota(struct host *h, const char *principal);
 
 /* ---- counters ---- */
@@ -102,13 +115,13 @@ uint64_t host_connection_quota(struct host *h, const char *principal);
 struct host_counters {
     int fault;             /* as host_fault */
     uint32_t rivals_count; /* servers of other epochs that answer */
-    bool open;             /* else the rest is zero */
+    bool open;             /* if false, the fields below are zero */
     uint32_t self;
     bool awaits_vote; /* a seat that does not count in majorities yet */
     struct replica_view view;
     struct rpc_counters rpc;
     const struct client_certificates *clients; /* borrowed */
-    uint64_t events_count;                     /* that the replica was given since host_load */
+    uint64_t events_count;                     /* events given to the replica since host_load */
     uint64_t load_ms;
     const struct engine *engine; /* borrowed until the next step */
     struct journal *journal;     /* likewise */

@@ -11,19 +11,20 @@
 #include "coordd/os/scope.h"
 
 struct host {
-    /* From host_new to host_free. */
+    /* These fields are valid from host_new to host_free. */
     struct host_options options;
     const struct serve_config *config; /* borrowed */
     struct scope scope;
     struct watchdog *watchdog;                   /* owned */
     struct connection_quotas *connection_quotas; /* owned */
     struct port *_Atomic port;                   /* borrowed; NULL before host_open */
-    atomic_bool has_reports;                     /* of the disk threads */
+    atomic_bool has_reports;                     /* the disk threads have results for the replica */
     atomic_bool has_ended;                       /* options.ended was called */
     pthread_mutex_t audit_mutex; /* for the listener's thread; guards the next field */
     struct audit *audit;         /* owned */
 
-    /* From host_load to host_close. The driver's rpc is set while the host is open. */
+    /* These fields are valid from host_load to host_close. driver.rpc is set while the host is
+     * open. */
     struct loaded loaded;
     struct driver driver; /* its rpc, journal and saver are owned */
     struct backups *backups;
@@ -31,21 +32,25 @@ struct host {
     struct reloader *reloader; /* borrowed; NULL without TLS */
     struct reloader_cell revocations;
     struct transport_status transport;
-    bool exposed; /* at the last look */
+    bool exposed; /* at the last check: it had access lists, but did not require TLS */
     char listed_at_start[CELL_ADDRESS_BYTES_MAX + 1];
     char listed[CELL_ADDRESS_BYTES_MAX + 1]; /* this member's address when it was last looked at */
 };
 
-/* host_epoch.c */
+/* ---- host_epoch.c ---- */
+
 void host_before_serving(struct driver *d);
 
-/* host_fault.c. The context is the host; the first three fit the threads' callbacks. */
+/* ---- host_fault.c; `context` is the host ---- */
+
 void host_log_failed(void *context, enum store_result result);
 void host_checkpoint_failed(void *context, enum store_result result);
 void host_disk_hung(void *context);
-/* "exiting", or what happens instead if the process has other cells. */
+/* Returns the words that log a fault's effect: "exiting", or "stopping this cell" if the process
+ * has other cells. */
 const char *host_consequence(const struct host *h);
-/* The network thread has noticed the fault of an open host. */
+/* Disconnects an open host that has a fault, and marks its cell as down at the port. The network
+ * thread calls it. */
 void host_go_down(struct host *h);
 
 #endif

@@ -7,15 +7,15 @@
 
 struct positions;
 
-/* As positions_file_open, and starts the thread. */
+/* Loads the table with positions_file_open, and starts the thread that saves it. */
 MUST_USE enum store_result positions_open(const char *directory, uint64_t incarnation,
                                           struct buffer *table, bool *ret_copied,
                                           struct positions **ret, char *why, size_t why_bytes);
-/* Whether the server that last wrote the file had not stopped cleanly. */
+/* True if the server that last wrote the file did not stop cleanly. */
 bool positions_was_running(const struct positions *p);
-/* EFFECT_SAVE_POSITIONS. Copies the table. */
+/* Gives the thread a copy of the table to save, as EFFECT_SAVE_POSITIONS asks. */
 void positions_save(struct positions *p, struct slice table);
-/* Returns when the last table is durable. Accepts NULL. */
+/* Waits until the last table is durable, and frees `p`. Accepts NULL. */
 void positions_close(struct positions *p);
 
 #endif

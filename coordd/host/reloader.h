@@ -18,18 +18,19 @@ struct reloader_cell {
     bool lacks_room;
 };
 
-/* The arguments are borrowed. */
+/* Creates a reloader without starting its thread. The arguments are borrowed. */
 struct reloader *reloader_new(struct tls *tls, const struct serve_config *config);
-/* Before reloader_start: puts the lists of the cell's state in force. */
+/* Puts the revocation lists of the cell's state in force. Call it before reloader_start. */
 void reloader_load(struct reloader *r, struct reloader_cell *cell);
-/* False if no thread can be created. */
+/* Starts the reloader's thread. Returns false if the thread cannot be created. */
 bool reloader_start(struct reloader *r);
 /* Accepts NULL. */
 void reloader_free(struct reloader *r);
 
-/* The rest is for the network thread. */
+/* ---- for the network thread ---- */
 
-/* After every round: carries new lists both ways. Returns whether the replica needs a step. */
+/* Exchanges new revocation lists between the reloader and the replica. Returns true if the replica
+ * needs a step. Call it after every round. */
 bool reloader_round(struct reloader *r, struct reloader_cell *cell);
 /* Fills the TLS fields of `status`. */
 void reloader_look(struct reloader *r, const struct reloader_cell *cell,

@@ -4,23 +4,24 @@
 
 #include "coordd/settings/config.h"
 
-/* Keeps session secrets and contents out of core files. */
+/* Disables core dumps, so that session secrets and contents cannot end up in core files. */
 void security_forbid_core_files(void);
 
-/* `c` gives the mode and the members, and `config` the directory.
- * Returns an exit status, and logs a failure. *ret is untouched if TLS is off. */
+/* Loads the server's TLS files into *ret, which is untouched if TLS is off. `c` gives the mode and
+ * the members, and `config` the directory. Returns an exit status, and logs any failure. */
 int security_load(const struct serve_config *config, uint32_t self, const struct tls_config *c,
                   struct tls **ret);
 
 enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };
-/* The setting tls_dir, or its default. */
+/* Writes the path of the TLS folder to `ret`: the setting tls_dir, or its default. */
 void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES]);
 
 /* Records in the member's directory whether TLS is required. True if it was, and the settings now
  * lack `tls` altogether, as after a reinstallation. Blocks on the disk. */
 bool security_has_lost_settings(const struct serve_config *config);
 
-/* Logs at most one refusal a minute; the audit log has the others. For any thread. */
+/* Logs a refused connection, at most once a minute; the audit log has the others. Any thread may
+ * call it. */
 void security_log_refusal(const char *from, const char *who, const char *reason);
 
 #endif

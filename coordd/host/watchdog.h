@@ -13,15 +13,16 @@ struct watchdog;
 struct watchdog_options {
     const char *directory;
     uint32_t timeout_ms;     /* for one disk operation; 0: it only warns */
-    const char *consequence; /* of a timeout, for the log */
-    /* From the watchdog's thread, the last it does. */
+    const char *consequence; /* what a timeout leads to, for the log */
+    /* Reports a timeout. The watchdog's thread calls it, and then ends. */
     void (*hung)(void *context);
     void *context;
 };
 
-/* Watches the operations of the caller's scope (scope.h). NULL if the thread cannot be created. */
+/* Starts a thread that watches the disk operations of the caller's scope (scope.h). Returns NULL if
+ * the thread cannot be created. */
 struct watchdog *watchdog_new(const struct watchdog_options *options);
-/* The server is shutting down: a hung operation now times out within seconds. */
+/* Shortens the timeout of a hung operation to seconds, because the server is shutting down. */
 void watchdog_shorten(struct watchdog *w);
 /* Accepts NULL. */
 void watchdog_free(struct watchdog *w);

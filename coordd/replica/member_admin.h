@@ -19,15 +19,15 @@ enum member_admin_phase {
     ADMIN_RESERVED,     /* `edit` waits for `slot` */
     ADMIN_PROPOSED,     /* `edit` is in `slot` */
     ADMIN_HANDING_OVER, /* a change of voters waits for the HandOver entry */
-    ADMIN_LAST_ENTRY,   /* it is proposed; the leader steps down when it is chosen */
+    ADMIN_LAST_ENTRY,   /* that change is proposed; once chosen, the leader steps down */
 };
 
 struct member_admin {
-    int64_t due_ns; /* of the next member_admin_tick */
+    int64_t due_ns; /* when member_admin_tick is due */
     enum member_admin_phase phase;
     uint64_t slot;
     bool answers; /* `edit` belongs to the service's first request */
-    bool warned;  /* of PLAN_NO_SPARE */
+    bool warned;  /* PLAN_NO_SPARE was logged */
     int64_t leading_since_ns;
     int64_t catch_up_until_ns; /* for the new voters to store the HandOver entry; 0: not begun */
     uint32_t preferred;        /* the member that should lead instead, or 0 */
@@ -41,19 +41,24 @@ struct member_admin {
     struct member_edit edit;
 };
 
-/* At any member, when the service has taken an Admin request. */
+/* Makes member_admin_tick due, and carries out a LevelHold request. Any member calls it when its
+ * service has received an Admin request. */
 void member_admin_asked(struct replica *r);
-/* At any member; either id may be 0. */
+/* Postpones the next hand-over by priority if the leader has changed, and the old or the new one
+ * has a priority. Any member calls it; either id may be 0. */
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now);
-/* From the host, which knows where it listens. A displaced leader hands over. */
+/* Records whether this member's listed address may fail to reach this process, which only the host
+ * knows. A displaced leader hands over. */
 void member_admin_set_displaced(struct engine *e, bool displaced);
 void member_admin_set_seats(struct engine *e, const struct listed_seats *seats);
 
 void member_admin_begin_leading(struct replica *r);
 void member_admin_tick(struct replica *r);
-/* In ADMIN_RESERVED, before each proposal: puts the list in place of the reserved empty batch. */
+/* Replaces the reserved empty batch in `proposal` by the edited member list, if its slot is next
+ * and the edit is still valid. Call it before each proposal in ADMIN_RESERVED. */
 void member_admin_fill_slot(struct replica *r, struct paxos_event *proposal);
-/* The HandOver entry is applied. True if a change of voters is proposed, or still waits. */
+/* Proposes the planned change of voters once they have caught up. Call it after the HandOver entry
+ * is applied. Returns true if the change is proposed, or still waits. */
 bool member_admin_change_voters(struct replica *r);
 
 #endif

@@ -1,8 +1,8 @@
 /* salvage.h - what a new epoch keeps of one member's checkpoint and log.
  *
- * Entries that are not known to be chosen are applied too, because they may have been
- * acknowledged. Only those that cannot have been chosen are discarded: entries behind a barrier
- * of a higher ballot, and entries of an earlier configuration behind a change of voters. Pure.
+ * Entries that are not known to be chosen are applied too, because they may have been acknowledged.
+ * Only those that cannot have been chosen are discarded: entries after a barrier of a higher
+ * ballot, and entries of an earlier configuration after a change of voters. Pure.
  *
  * Survivors are ranked by `term`, then `kept_slot`. A log with a leader's barrier has all writes
  * that earlier leaders acknowledged, and that leader's own follow the barrier without a gap. The
@@ -20,34 +20,37 @@
 struct salvage {
     struct state *state;     /* owned */
     struct cell_config list; /* in force at `slot`; version 0: the founders */
-    uint64_t slot;           /* the last that was applied or discarded */
-    uint64_t kept_slot;      /* the last that was applied, without such doubtful barriers */
+    uint64_t slot;           /* the last slot that was applied or discarded */
+    uint64_t kept_slot;      /* the last applied slot, not counting doubtful barriers */
     uint64_t term;           /* `barrier` at kept_slot */
     uint64_t chosen;         /* entries up to this slot are known to be chosen */
     uint64_t barrier;        /* the highest ballot that an applied barrier names */
     uint32_t next_id;        /* above every member id that it has seen */
     uint32_t stored_level;   /* of the directory; a recovery never lowers it */
-    uint64_t highest_ballot; /* of the rows */
-    uint64_t unconfirmed_count, discarded_count; /* batches behind `chosen` */
+    uint64_t highest_ballot; /* the highest ballot of any log entry */
+    uint64_t unconfirmed_count, discarded_count; /* batches after `chosen` */
     struct state_output output;
 };
 
-/* Takes over the state of a checkpoint; `about` is empty for a new state. Returns NULL, or why
- * the checkpoint is unusable. Release it in both cases. */
+/* Initializes `s` from a checkpoint, and takes ownership of `state`; `about` is empty for a new
+ * state. Returns NULL, or why the checkpoint is unusable. Call salvage_release in both cases. */
 const char *salvage_init(struct salvage *s, struct state *state, struct slice about);
 void salvage_release(struct salvage *s);
 
-/* First pass: the member's record, and every entry of the log. */
+/* Notes the chosen slot, feature level and next id of the member's record, in the first pass. */
 void salvage_scan_record(struct salvage *s, const struct member_record *record);
+/* Notes the chosen slot, ballot and next id of a log entry. The first pass calls it for every
+ * entry. */
 void salvage_scan(struct salvage *s, const struct log_entry *entry);
-/* Second pass: the entries behind the checkpoint, in order. */
+/* Applies a log entry, or discards it if it cannot have been chosen. The second pass calls it for
+ * the entries after the checkpoint, in order. */
 void salvage_apply(struct salvage *s, const struct log_entry *entry);
 
-/* The list of the new epoch, in force at the next slot. Its only member votes and has an unused
- * id. False if ids or configurations are exhausted. */
+/* Builds the member list of the new epoch, in force at the next slot. Its only member votes and has
+ * an unused id. Returns false if ids or configuration numbers are exhausted. */
 bool salvage_list(const struct salvage *s, uint64_t epoch, uint64_t incarnation,
                   const char *address, struct cell_config *ret);
-/* The metadata of the checkpoint that holds the state and this list. */
+/* Returns the encoded metadata for a checkpoint of the salvaged state and `list`. */
 struct blob *salvage_about(const struct salvage *s, const struct cell_config *list);
 
 #endif

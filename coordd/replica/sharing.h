@@ -15,26 +15,26 @@
 struct replica;
 
 enum {
-    SHARING_LOOK_MS = 250,    /* for a new leader, level or snapshot */
+    SHARING_LOOK_MS = 250,    /* between checks for a new leader, level or snapshot */
     SHARING_REPEAT_MS = 5000, /* while the state lacks a list: a peer may have dropped it */
 };
 
 struct sharing {
     struct revocations known;
-    /* The last change of `known` that each place of the member list was sent. */
+    /* For each member, by its index in the list: the last change of `known` that it was sent. */
     uint64_t sent[CELL_MEMBERS_MAX];
-    uint64_t proposed, proposed_ballot; /* the same for the log */
-    uint64_t state_changes;             /* of the state's set, at the last look */
+    uint64_t proposed, proposed_ballot; /* the last change proposed, and in which ballot */
+    uint64_t state_changes;             /* revocations.changes of the state, at the last check */
     int64_t look_at_ns, repeat_at_ns;
     bool has_work;
 };
 
-/* A link came or went. */
+/* Forgets which revocation lists `member` was sent, because its link has opened or closed. */
 void sharing_link(struct replica *r, uint32_t member);
-/* A peer told its level. */
+/* Makes the next sharing_step check for lists to send, because a peer has reported its level. */
 void sharing_hello(struct replica *r);
-/* In every step, before the leader proposes. It sends at most one list to each peer, and queues
- * one. */
+/* Sends at most one revocation list to each peer, and queues at most one for the log. Call it in
+ * every step, before the leader proposes. */
 void sharing_step(struct replica *r);
 int64_t sharing_wake_at(const struct replica *r);
 

@@ -16,7 +16,7 @@ struct service;
 struct peer_stats {
     uint32_t id;
     bool linked;
-    /* Only if `leads`. The round trips are those of this term. */
+    /* These fields are set only at the leader. The round trips are those of this term. */
     bool alive, votes, counts;
     uint64_t behind;
     struct histogram round_trips;
@@ -31,7 +31,7 @@ struct replica_stats {
     int failures_tolerated; /* likewise */
     struct peer_stats peers[CELL_MEMBERS_MAX];
     uint32_t peers_count;
-    bool byzantine; /* else the next two are 0 */
+    bool byzantine; /* if false, `view` and `liars` are 0 */
     uint64_t view;
     uint32_t liars; /* bit N - 1: this member has proof that member N has lied */
 
@@ -50,9 +50,9 @@ struct replica_stats {
     bool backup_failed;
 };
 
-/* Between steps. */
+/* Copies the replica's counters and gauges to *ret. Call it between steps. */
 void replica_stats(const struct engine *e, struct replica_stats *ret);
-/* The stats of clients, the state and backups. All others are set to 0. */
+/* Fills in the stats of clients, the state and backups, and sets the rest of *ret to 0. */
 void stats_of_service(const struct service *sv, struct replica_stats *ret);
 
 #endif

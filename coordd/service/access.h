@@ -7,19 +7,21 @@
 #include "coordd/service/inner.h"
 #include "coordd/state/acl.h"
 
-/* True: the request was answered with PERMISSION, and reported to the audit log as `op`. An invalid
- * path is not denied; the caller refuses it. */
+/* Returns true if the stream's principal lacks the right `needed` at `path`. It then answers the
+ * request with PERMISSION, and audits it as `op`. An invalid path is not denied; the caller refuses
+ * it. */
 bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, const char *op,
                    const char *path, enum acl_right needed);
-/* Likewise. A listing that passes must still leave out what the principal may not read. */
+/* Returns true, and answers with PERMISSION, if the stream's principal may not make this read. A
+ * listing that passes must still leave out what the principal may not read. */
 bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t seq,
                         const Coord__V1__Read *read);
-/* True: the session belongs to another user, and the stream was ended with PERMISSION. */
+/* Returns true, and ends the stream with PERMISSION, if the session belongs to another user. */
 bool access_denies_session(struct service *sv, struct client_stream *s, uint64_t session);
-/* Whether `principal` may learn that `other` is a client of the cell. */
+/* True if `principal` may learn that `other` is a client of the cell. */
 bool access_shows_principal(const struct service *sv, const char *principal, const char *other);
 
-/* acl_answer.c */
+/* Answers a GetAcl request (acl_answer.c). */
 void acl_answer(struct service *sv, struct client_stream *s, uint64_t seq,
                 const Coord__V1__GetAcl *asked);
 

@@ -1,6 +1,6 @@
 /* activity.h - what a member's clients ask for, and how long their writes take (`coordctl top`).
  *
- * It is only shown, never judged. Counters, the histogram and the slowest writes are always
+ * No decision depends on these figures. Counters, the histogram and the slowest writes are always
  * recorded, the last two once for each log entry. The busiest sessions and paths are sampled only
  * while somebody asks for them. All tables have a fixed size. */
 #ifndef COORD_SERVICE_ACTIVITY_H
@@ -13,7 +13,7 @@
 enum {
     ACTIVITY_BUCKETS = 104,   /* four for each power of two; the last takes all from 117 s */
     ACTIVITY_SLOTS = 128,     /* keys that hash to one slot compete for it */
-    ACTIVITY_SHOWN_MAX = 10,  /* of each list; the others are left out */
+    ACTIVITY_SHOWN_MAX = 10,  /* entries of each list; the others are left out */
     ACTIVITY_SLOW_MS = 60000, /* a slow write is forgotten after this time */
     ACTIVITY_SAMPLING_MS = 10000,
 };
@@ -21,7 +21,7 @@ enum {
 /* The key that has the majority of its slot (Boyer and Moore, 1991). */
 struct busy {
     uint64_t key, votes;
-    uint64_t count;     /* since it took the slot */
+    uint64_t count;     /* requests since the key took the slot */
     struct buffer text; /* with a NUL: the path, or the session's principal */
 };
 
@@ -36,15 +36,15 @@ struct slow_write {
 
 struct activity {
     uint64_t reads, writes;
-    uint64_t watches;             /* at present */
+    uint64_t watches;             /* the current number */
     uint64_t throttled, no_space; /* requests that were refused before the log */
-    uint64_t throttled_by_quota;  /* among the first */
+    uint64_t throttled_by_quota;  /* the part of `throttled` that quotas caused */
     uint64_t errors, denials;     /* answers other than OK; requests that lacked a right */
     uint64_t sessions_expired;
-    struct histogram read_waits; /* of the reads that were deferred */
-    uint64_t latencies_us;       /* the sum of the next field's durations */
+    struct histogram read_waits; /* how long deferred reads waited */
+    uint64_t latencies_us;       /* the sum of the durations in `latencies` */
     uint64_t latencies[ACTIVITY_BUCKETS];
-    int64_t applied_ns; /* of the entry that is being delivered */
+    int64_t applied_ns; /* when the entry that is being delivered was applied */
 
     struct slow_write slowest[ACTIVITY_SHOWN_MAX];
     int64_t slow_bar_ns, slow_bar_until_ns; /* until then, only a slower write enters */
@@ -52,7 +52,7 @@ struct activity {
     struct busy *sessions, *paths; /* owned; ACTIVITY_SLOTS each; NULL until first asked for */
     int64_t sampled_since_ns, sampled_until_ns, halved_ns;
     uint32_t countdown; /* requests until the next sample; 0: no sampling */
-    uint32_t weight;    /* the requests that it stands for */
+    uint32_t weight;    /* how many requests the next sample stands for */
     uint32_t stride, samples_count, random;
 };
 
@@ -60,24 +60,26 @@ struct batch;
 struct client_stream;
 struct service;
 
-/* `request` is a Command or a Read, and `op_case` its choice. */
+/* Counts a sampled request toward the busiest sessions and paths. `request` is a Command or a Read,
+ * and `op_case` its operation. */
 void activity_sample(struct service *sv, const struct client_stream *s,
                      const ProtobufCMessage *request, unsigned op_case);
 
-/* The same for any other request. `session` may be 0, and `path` "". */
+/* Counts a sampled request of any kind toward the busiest sessions and paths. `session` may be 0,
+ * and `path` may be "". */
 void activity_sample_path(struct service *sv, uint64_t session, const char *principal,
                           const char *path);
 
-/* Whether this request is to be sampled. */
+/* Counts down to the next sample, and returns true if this request is to be sampled. */
 static inline bool activity_is_due(struct activity *a)
 {
     return a->countdown != 0 && --a->countdown == 0;
 }
 
-/* All results of the batch have been queued. */
+/* Records the latencies of the batch's writes. Call it when all their results have been queued. */
 void activity_delivered(struct service *sv, const struct batch *batch);
 void activity_release(struct activity *a);
-/* The end of a bucket of `latencies`, which is not part of it. */
+/* Returns the exclusive upper bound of a bucket of activity.latencies. */
 uint64_t activity_bucket_us(uint32_t index);
 /* Starts or continues the sampling, and lets old samples fade. */
 void activity_keep_sampling(struct service *sv);
@@ -91,7 +93,8 @@ struct activity_report {
     Coord__V1__Activity__Slow slow[ACTIVITY_SHOWN_MAX], *slow_pointers[ACTIVITY_SHOWN_MAX];
 };
 
-/* What the principal may see. The texts are borrowed until the next request. */
+/* Fills *ret with the activity that the principal may see, and keeps the sampling on. The texts are
+ * borrowed until the next request. */
 void activity_describe(struct service *sv, const char *principal, struct activity_report *ret);
 
 #endif

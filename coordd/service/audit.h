@@ -5,12 +5,14 @@
 
 #include "coordd/service/service.h"
 
-/* A request was refused for lack of a right. `path` and `list` may be empty. */
+/* Counts and audits a request that was refused for lack of a right. `path` and `list` may be
+ * empty. */
 void audit_denied(struct service *sv, const char *who, const char *op, const char *path,
                   const char *list);
 void audit_applied(struct service *sv, const struct state_audit *applied);
 void audit_step_down(struct service *sv, const char *who, uint32_t to);
-/* An accepted request. `invited`: the id that it created, or 0. */
+/* Writes the audit entry for an accepted Admin request. `invited` is the member id that the request
+ * created, or 0. */
 void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *request,
                  uint32_t invited);
 

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A unit is about 100 ns. */
+/* The costs of work, in units of about 100 ns. */
 enum {
     WORK_LOOK = 1,         /* to visit an element */
     WORK_ITEM = 5,         /* to find, add or free one, or to append to a message */
@@ -21,11 +21,11 @@ enum {
 };
 
 struct budget {
-    uint64_t work;  /* since the start; the state adds to it too */
+    uint64_t work;  /* units spent since the start, also by the state */
     uint64_t until; /* the turn ends when `work` reaches it */
     uint64_t turn;
-    uint64_t work_before; /* the step under way */
-    bool ends_round;      /* that step */
+    uint64_t work_before; /* `work` when the current step began */
+    bool ends_round;      /* the current step ends the round */
     bool unfinished;      /* some work waits for the end of the round */
 };
 
@@ -39,7 +39,8 @@ static inline bool budget_is_spent(const struct budget *b)
     return b->work >= b->until;
 }
 
-/* If false, the caller must be called again in the step that ends the round. */
+/* True if this turn has budget left. Otherwise it marks the work as unfinished, and the caller must
+ * be called again in the step that ends the round. */
 static inline bool budget_left(struct budget *b)
 {
     if (!budget_is_spent(b))
@@ -48,7 +49,7 @@ static inline bool budget_left(struct budget *b)
     return false;
 }
 
-/* budget_left, and if so, budget_spend. */
+/* Spends `work` and returns true if any budget is left. Otherwise it fails as budget_left does. */
 static inline bool budget_take(struct budget *b, uint64_t work)
 {
     if (!budget_left(b))
@@ -57,7 +58,8 @@ static inline bool budget_take(struct budget *b, uint64_t work)
     return true;
 }
 
-/* Another kind of work begins. At the end of a round no kind can starve the next. */
+/* Gives the next kind of work a new turn if this step ends the round, so that no kind starves
+ * another. */
 static inline void budget_next_turn(struct budget *b)
 {
     if (b->ends_round)
@@ -74,8 +76,8 @@ static inline void budget_begin_step(struct budget *b, bool ends_round)
     }
 }
 
-/* True if the round is to end now. It does so after one of its two turns, so that ordinary
- * requests do not find the budget spent. */
+/* Ends a step, and returns true if the round should end now: work is unfinished, or one of the
+ * round's two turns is spent. So ordinary requests do not find the budget spent. */
 static inline bool budget_end_step(struct budget *b)
 {
     if (b->ends_round)

@@ -25,16 +25,21 @@ struct keep_timer {
     int64_t base_ns;
     uint64_t base_ms; /* the clock at base_ns */
     int64_t due_ns, reading_due_ns;
-    struct keep_end expired; /* the ends up to this one have been proposed */
+    struct keep_end expired; /* expiries up to this one have been proposed */
 };
 
-/* On every member: the state has a new reading, or was replaced. */
+/* Records when this member got the state's reading of the keep clock. Every member calls it when
+ * the state has a new reading, or was replaced. */
 void keeps_clock_read(struct service *sv);
 
 void keeps_begin(struct service *sv);
-void keeps_tick(struct service *sv); /* at due_ns */
-/* As requests_queue, for a Keep: adds the reading that its time counts from. */
+/* Proposes the clock reading and the expiries of kept locks that are due. Call it at due_ns. */
+void keeps_tick(struct service *sv);
+/* Queues a Keep command with the current clock reading, from which its duration counts. Returns its
+ * slot, or 0, as requests_queue does. */
 uint64_t keeps_queue(struct service *sv, const Coord__V1__Command *command, uint64_t origin);
-uint64_t keeps_left_ms(const struct service *sv, uint64_t session); /* 0 if it keeps no lock */
+/* Returns the time left of the session's kept lock, or 0 if it has none or this member does not
+ * lead. */
+uint64_t keeps_left_ms(const struct service *sv, uint64_t session);
 
 #endif

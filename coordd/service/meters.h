@@ -1,4 +1,4 @@
-/* meters.h - the limits on principals that only the leader judges: watches, rate and memory.
+/* meters.h - the limits on principals that only the leader enforces: watches, rate and memory.
  *
  * Meters exist only while this member leads and a principal has a quota. A new leader starts
  * with full buckets. */
@@ -18,32 +18,38 @@ enum { METERS_RESUME_MS = 10000 };
 struct meters {
     bool active; /* a principal has a quota */
     struct avl by_principal;
-    uint64_t first_own_session; /* the id of the first that this leader opens; 0: no leader */
+    uint64_t first_own_session; /* the first session id of this term; 0: not leading */
     size_t sweep_at_count;      /* idle meters are freed when there are so many */
 };
 
-/* When leadership begins, and when a quota on principals has changed. */
+/* Resets all meters, and counts each principal's watches again. Call it when leadership begins, and
+ * when a quota on principals has changed. */
 void meters_begin(struct service *sv);
 void meters_end(struct service *sv);
-/* The principal's watches, and its requests that were admitted in the last full second. */
+/* Returns the number of the principal's watches, and of its requests admitted in the last full
+ * second. */
 void meters_read(const struct service *sv, const char *principal, uint64_t *ret_watches,
                  uint64_t *ret_rate);
 
-/* True if it has answered the write with THROTTLED or NO_SPACE. */
+/* Returns true, and answers with THROTTLED or NO_SPACE, if the write exceeds the principal's limit
+ * on rate or memory. */
 bool meters_refuse_write(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command);
-/* The stream has got one more. */
+/* Counts a watch that was just added to the stream, for its session and its principal. */
 void meters_add_watch(struct service *sv, const struct client_stream *s);
-/* The session has so many at a time. */
+/* Raises the session's recorded peak number of watches to `watches_count`. */
 void meters_note_watches(struct service *sv, uint64_t session, size_t watches_count);
 bool meters_may_have_had_more(const struct service *sv, uint64_t session, size_t watches_count);
 
 /* ---- only while `active` ---- */
 
-/* Counts one request. False: it is above the rate, and `why` says so. */
+/* Counts one request against the principal's rate. Returns false, and sets `why`, if it exceeds the
+ * rate. */
 bool meters_admit(struct service *sv, const struct client_stream *s, char *why, size_t why_bytes);
-/* True if they have answered the request with THROTTLED, or with QUOTA. */
+/* Returns true, and answers with THROTTLED, if the request exceeds the principal's rate. An Unwatch
+ * and a resuming watch are exempt. */
 bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coord__V1__Request *q);
+/* Returns true, and answers with QUOTA, if the principal may not have another watch. */
 bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t seq,
                          const Coord__V1__Watch *watch);
 void meters_count_watch(struct service *sv, const struct client_stream *s, int by);

@@ -13,7 +13,8 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/avl.h"
 
-/* Each includes those before it. Up to ACL_ADMIN, the numbers of coord.v1.AclEntry.Right. */
+/* Each right includes those before it. Up to ACL_ADMIN, the values equal
+ * coord.v1.AclEntry.Right. */
 enum acl_right {
     ACL_NONE,
     ACL_READ,
@@ -53,60 +54,70 @@ struct acls {
 
 /* ---- decisions (acl_right.c). Paths have passed path_check. ---- */
 
-/* Pointers are borrowed until the next apply. */
+/* A principal's right at a path, and its source. The pointers are borrowed until the next apply. */
 struct acl_verdict {
     enum acl_right right;
-    const struct acl *list;        /* that decides; NULL: an operator, or no list covers the path */
-    const struct acl_entry *entry; /* that decides; NULL: the principal is not in the list */
-    bool byzantine;                /* of the cell; only set if no list covers the path */
+    const struct acl *list; /* the deciding list; NULL: an operator, or none covers the path */
+    const struct acl_entry *entry; /* the deciding entry; NULL: the principal is not in the list */
+    bool byzantine;                /* the cell is Byzantine; only set if no list covers the path */
 };
 
-/* Without a list nothing is judged, except the command that sets the first. */
+/* True if the cell has any access list. Without one, only the command that sets the first is
+ * checked. */
 bool acl_any(const struct state *s);
 struct acl_verdict acl_judge(const struct state *s, const char *principal, struct slice path);
 bool acl_allows(const struct state *s, const char *principal, struct slice path,
                 enum acl_right needed);
-/* The highest list at or above the path that makes it an admin, or NULL. */
+/* Returns the list nearest to the root, at or above `path`, that makes the principal an admin; or
+ * NULL. */
 const struct acl *acl_top_of_admin(const struct state *s, const char *principal, struct slice path);
-/* Whether it may read `top` or any path below it. */
+/* True if the principal may read `top` or any path below it. */
 bool acl_reads_within(const struct state *s, const char *principal, struct slice top);
-/* Changes when the set of paths at or below `top` that it may read does. */
+/* Returns a hash of the set of paths at or below `top` that the principal may read. */
 uint64_t acl_hash_readable(const struct state *s, const char *principal, struct slice top);
-/* The message of a denial. It is stored with a session's answers, so it must never change. */
+/* Writes the message of a denial to `why`. It is stored with a session's answers, so its wording
+ * must never change. */
 void acl_explain(struct acl_verdict v, const char *principal, enum acl_right needed,
                  char why[ACL_WHY_BYTES]);
 const char *acl_right_name(enum acl_right right);
-/* A session that a user's certificate opened is attached only by that name. */
+/* True if the principal may attach the session. A session that was opened with a user's certificate
+ * may be attached only by that user. */
 bool acl_may_attach(const struct state *s, const char *principal, uint64_t session);
-/* SessionOpened.view of a connection that has attached the session. */
+/* Returns SessionOpened.view for a principal that attaches the session: 0 if it is the opener or
+ * both are operators, else a number that stands for the principal. */
 uint64_t acl_view(const struct state *s, const char *principal, uint64_t session);
 
 /* ---- lists and their records (acl.c) ---- */
 
 struct acl *acl_find(const struct state *s, struct slice path);
-/* The next list in the tree's order, or NULL. */
+/* Returns the first access list after `path` in the tree's order, or NULL. */
 struct acl *acl_above(const struct state *s, struct slice path);
-/* The nearest list at or above the path, or NULL. */
+/* Returns the access list of `path`, or else that of the nearest ancestor that has one, or NULL. */
 struct acl *acl_nearest(const struct state *s, struct slice path);
-/* The next list at or below `top` behind `previous`. NULL: the first. */
+/* Returns the next access list at or below `top` after `previous`, or the first if that is NULL.
+ * Returns NULL at the end. */
 struct acl *acl_within(const struct state *s, struct slice top, const struct acl *previous);
-/* These two walk the lists at and below `top`. */
+/* Counts the access lists at and below `top`, by visiting each. */
 uint64_t acl_count_within(const struct state *s, struct slice top);
+/* Sums acl_bytes over the access lists at and below `top`, by visiting each. */
 uint64_t acl_bytes_within(const struct state *s, struct slice top);
 
-/* NULL, or a constant that says why the entry cannot follow the `count` before it. */
+/* Validates entries[count]. Returns NULL, or a constant that says why it is malformed or repeats an
+ * earlier entry. */
 const char *acl_check_entry(const struct acl_entry *entries, uint32_t count);
 size_t acl_bytes(struct slice path, const struct acl_entry *entries, uint32_t count);
-/* Adds or replaces a list, and copies the entries. These three do not tell the ledger. */
+/* Adds or replaces the access list of `path`, and copies the entries. Like acl_free and
+ * acl_free_all, it does not update the ledger. */
 struct acl *acl_put(struct state *s, struct slice path, const struct acl_entry *entries,
                     uint32_t count, uint64_t revision);
 void acl_free(struct state *s, struct acl *list);
 void acl_free_all(struct state *s);
 
 void acl_put_value(const struct acl *list, struct buffer *value);
-/* `key` is without the kind. NULL: the record is invalid. */
+/* Loads an access list from its record; `key` lacks the kind. Returns NULL if the record is
+ * invalid. */
 struct record *acl_load(struct state *s, struct slice key, struct slice value);
-/* NULL, or the invariant that is broken. */
+/* Checks the invariants of all access lists. Returns the one that is broken, or NULL. */
 const char *acl_check_all(const struct state *s);
 
 #endif

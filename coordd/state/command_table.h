@@ -11,8 +11,8 @@
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/err.h"
 
-/* The choice of Command.op, its member of the union, and its sender. CLIENT: it is also a choice
- * of Write.op. LEADER: only a leader proposes it. */
+/* Each row has a choice of Command.op, its member of the union, and its sender. CLIENT: it is also
+ * a choice of Write.op. LEADER: only a leader proposes it. */
 #define COMMAND_TABLE(ROW)                          \
     ROW(CREATE, create, CLIENT)                     \
     ROW(PUT, put, CLIENT)                           \
@@ -46,16 +46,16 @@
 struct command_traits {
     /* The leader refuses the command while the cell is below this feature level. */
     uint32_t level;
-    /* Command.session. */
+    /* Whether Command.session may or must be set. */
     enum { SESSION_OPTIONAL, SESSION_REQUIRED, SESSION_FORBIDDEN } session;
-    /* In a session that is being killed. */
+    /* Whether a session that is being killed may send the command. */
     enum { KILLED_REFUSED, KILLED_ALLOWED } when_killed;
-    /* While the disks are full or the state is at its size limit. */
+    /* Whether the command is allowed while the disks are full or the state is at its size limit. */
     enum { FULL_REFUSED, FULL_ALLOWED, FULL_ONLY_DELETES } when_full;
     /* A command that frees what other clients wait for may use the reserve of the leader's
      * queues. The numbers of locks and sessions bound how many there are. */
     enum { QUEUE_NORMAL, QUEUE_RESERVE } queue;
-    /* The most that it may end of a session: see command_subject. */
+    /* What the command can end, at most, of the session that command_subject returns. */
     enum { ENDS_NOTHING, ENDS_GRANTS, ENDS_SESSION, ENDS_EXPIRED_SESSION } ends;
     /* Quotas on the rate and on memory never hold back a command that gives something up. */
     enum { RATE_COUNTED, RATE_EXEMPT } rate;
@@ -88,7 +88,8 @@ extern const struct command_kind *const command_kinds[];
 
 bool command_is_known(const Coord__V1__Command *c);
 
-/* The command has passed state_check_command, or the leader made it. */
+/* Returns the command's functions and traits. The command must have passed state_check_command, or
+ * come from the leader. */
 static inline const struct command_kind *command_kind(const Coord__V1__Command *c)
 {
     return command_kinds[c->op_case];
@@ -99,7 +100,7 @@ static inline const struct command_traits *command_traits(const Coord__V1__Comma
     return &command_kind(c)->traits;
 }
 
-/* The session that the column `ends` refers to; 0: none. */
+/* Returns the id of the session that command_traits.ends applies to, or 0 if there is none. */
 static inline uint64_t command_subject(const Coord__V1__Command *c)
 {
     return command_traits(c)->ends == ENDS_EXPIRED_SESSION ? c->expire_session->session
@@ -107,7 +108,8 @@ static inline uint64_t command_subject(const Coord__V1__Command *c)
 }
 
 bool command_allowed_when_full(const Coord__V1__Command *c);
-/* Sets the command's op to that of the write, which it borrows. False: the op is unknown. */
+/* Sets the command's op to that of the write, which it borrows. Returns false if the op is
+ * unknown. */
 bool command_of_write(Coord__V1__Command *c, const Coord__V1__Write *w);
 
 #endif

@@ -13,7 +13,8 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/epoch.h"
 
-/* Counters stay below 2^53, so JSON readers keep them exact. It is reached in the year 2242. */
+/* The highest epoch, reached in the year 2242. Counters stay below 2^53, so JSON readers keep them
+ * exact. */
 #define EPOCH_MAX ((UINT64_C(1) << (53 - EPOCH_COUNTER_BITS)) - 1)
 
 /* A leap leaves room for at least 2^40 lost numbers. */
@@ -21,7 +22,7 @@ enum { EPOCH_LEAP_S = 1 << 20 };
 
 struct epoch_terms {
     uint64_t epoch;      /* from state_next_epoch_min() to EPOCH_MAX */
-    uint64_t time_s;     /* the Unix time; the epoch, unless that leaps */
+    uint64_t time_s;     /* the Unix time; it equals `epoch` unless the epoch leaps */
     const uint8_t *cell; /* the cell id from now on; borrowed */
     uint32_t wait_ms;    /* a valid session lease; 0: no wait, and no lock delays */
 };
@@ -31,21 +32,23 @@ struct epoch_losses {
     uint64_t kept_count; /* kept locks lose only their sequencers */
 };
 
-/* The lowest epoch that starts above all counters of this state. */
+/* Returns the lowest epoch that starts above all counters of this state. */
 uint64_t state_next_epoch_min(const struct state *s);
-/* Whether the counters are above what the epoch of this Unix time would give them. */
+/* True if the state's counters are above those that an epoch begun at this Unix time would start
+ * with. */
 bool state_is_ahead_of(const struct state *s, uint64_t time_ms);
-/* An epoch more than EPOCH_LEAP_S above `last`: the time plus as few whole leaps as that takes, so
- * that it still rises from one second to the next. */
+/* Returns an epoch more than EPOCH_LEAP_S above `last`. It is `time_s` plus the smallest sufficient
+ * multiple of EPOCH_LEAP_S, so it still rises from one second to the next. */
 uint64_t epoch_leap(uint64_t last, uint64_t time_s);
 /* Ends all sessions except those of kept locks, drops the event history and raises all counters and
  * lock generations. No waiter is granted its lock. Permanent nodes keep their content and content
  * generation. */
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms);
 
-/* The id of the session whose expiry ends the wait; 0 if the cell does not wait. */
+/* Returns the id of the session whose expiry ends the wait for the earlier epoch's leases, or 0 if
+ * the cell does not wait. */
 uint64_t state_epoch_wait(const struct state *s);
-/* Whether a session id or generation was issued in an earlier epoch. */
+/* True if `number`, a session id or a generation, was issued in an earlier epoch. */
 bool state_predates_epoch(const struct state *s, uint64_t number);
 
 #endif

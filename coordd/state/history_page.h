@@ -8,8 +8,9 @@
 
 enum { HISTORY_PAGE_SCAN_MAX = 4096 }; /* a page ends after examining so many events */
 
-/* The path must be valid. The page borrows from the arena and the state. It has only the events of
- * nodes that `principal` may read; NULL: of all nodes. */
+/* Returns one page of the past events that `asked` selects; its path must be valid. The page
+ * borrows from the arena and the state. It has only nodes that `principal` may read, or all if that
+ * is NULL. */
 Coord__V1__HistoryPage *history_page(const struct state *s, const char *principal,
                                      const Coord__V1__GetHistory *asked, struct arena *arena);
 

@@ -31,7 +31,7 @@ struct keep_end {
     uint64_t session;
 };
 
-/* Stored in the record of its session, whose ttl_ms is the duration. */
+/* A kept lock. It is stored in the record of its session, whose ttl_ms is the duration. */
 struct keep {
     struct avl_node by_end;
     struct keep_end end;
@@ -53,23 +53,27 @@ struct keeps {
 
 /* ---- for the service ---- */
 
-struct keep_clock state_keep_clock(const struct state *s); /* the last reading */
+/* Returns the last applied reading of the clock of kept locks. */
+struct keep_clock state_keep_clock(const struct state *s);
 size_t state_keeps_count(const struct state *s);
-/* Both return NULL if there is none; the result is borrowed until the next apply. */
+/* Returns the next expiry of a kept lock after `after`, or NULL. The result is borrowed until the
+ * next apply. */
 const struct keep_end *state_keep_after(const struct state *s, struct keep_end after);
+/* Returns the expiry of the session's kept lock, or NULL. It is borrowed until the next apply. */
 const struct keep_end *state_keep_of(const struct state *s, uint64_t session);
 
 /* ---- for this folder ---- */
 
 void keep_attach(struct state *s, struct session *session);
 void keep_set_end(struct state *s, struct keep *keep, uint64_t ends_ms);
-void keep_set_note(struct keep *keep, struct slice note); /* an empty one changes nothing */
-uint32_t keeps_of_lock(const struct lock *lock);          /* accepts NULL */
+/* Replaces the note of the kept lock, unless `note` is empty. */
+void keep_set_note(struct keep *keep, struct slice note);
+uint32_t keeps_of_lock(const struct lock *lock); /* accepts NULL */
 
 void keep_put_value(const struct keep *keep, struct buffer *value);
 MUST_USE bool keep_load(struct state *s, struct keep *keep, struct reader *r);
 struct record *keep_load_clock(struct state *s, struct slice key, struct slice value);
-/* NULL, or the broken invariant. */
+/* Checks the invariants of kept locks. Returns the one that is broken, or NULL. */
 const char *keep_check(const struct state *s);
 
 #endif

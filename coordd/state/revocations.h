@@ -29,7 +29,7 @@ enum {
 
 struct revocation {
     struct record record; /* unused outside the state */
-    uint64_t change;      /* the one that added it */
+    uint64_t change;      /* the number of the change that added it */
     struct slice entry;   /* in `bytes` */
     uint8_t bytes[];
 };
@@ -48,20 +48,23 @@ void revocation_encode(struct buffer *entry, const uint8_t series[REVOCATION_SER
 bool revocation_is_valid(struct slice entry);
 struct slice revocation_body(const struct revocation *r);
 
-/* KNOWN: the set has this entry or a higher one. An invalid entry has no room. */
+/* Returns what revocations_add would, without changing the set. The result is REVOCATION_KNOWN if
+ * the set has this entry or a higher one of its series, and REVOCATION_NO_ROOM if the entry is
+ * invalid or does not fit. */
 enum revocation_verdict revocations_judge(const struct revocations *set, struct slice entry,
                                           uint64_t now_ms);
-/* Adds the entry if it is new. `owner` is the state that has the set, or NULL. */
+/* Adds the entry if it is new and fits. `owner` is the state that has the set, or NULL. */
 enum revocation_verdict revocations_add(struct revocations *set, struct slice entry,
                                         uint64_t now_ms, struct state *owner);
-/* The entry with the lowest `change` above this one, or NULL. */
+/* Returns the earliest entry that was added after change number `change`, or NULL. */
 const struct revocation *revocations_after(const struct revocations *set, uint64_t change);
 void revocations_release(struct revocations *set);
 
 const struct revocations *state_revocations(const struct state *s);
 void revocation_put_key(const struct revocation *r, struct buffer *key);
 void revocation_put_value(const struct revocation *r, struct buffer *value);
-/* `key` is without the kind. NULL: the record is invalid. */
+/* Loads a revocation list from its record; `key` lacks the kind. Returns NULL if the record is
+ * invalid. */
 struct record *revocation_load(struct state *s, struct slice key, struct slice value);
 
 #endif

@@ -15,25 +15,30 @@
 struct checking;
 
 enum {
-    /* Locks whose path begins like that of a permit. With more, applicants get QUOTA. */
+    /* The most locks whose path may begin like that of a permit. With more, applicants get
+     * QUOTA. */
     SEMAPHORE_LOOKS_MAX = 4096,
-    SEMAPHORE_LOOKS_PER_RECORD = 32, /* for weights */
+    SEMAPHORE_LOOKS_PER_RECORD = 32, /* so many lookups weigh as much as one record */
 };
 
-/* What an Acquire with `permits` needs besides the checks and rights of any other. */
+/* Validates an Acquire with `permits`, in addition to the checks of any Acquire. */
 MUST_USE enum err semaphore_check(const Coord__V1__Acquire *c, const struct checking *k);
+/* Checks the right to lock each permit that has an access list of its own. */
 MUST_USE enum err semaphore_authorize(struct step *step, const Coord__V1__Acquire *c);
-/* ERR_OK: it would be admitted now. ERR_LOCK_HELD: it would wait. `node` may be missing. */
+/* Returns ERR_OK if the Acquire would get a permit now, ERR_LOCK_HELD if it would wait, or another
+ * error that refuses it. `node` is NULL if the semaphore's node does not exist. */
 MUST_USE enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c,
                                   const struct node *node);
-/* At the end of a command: grants or refuses permits at all gates that are due. */
+/* Grants or refuses permits to the waiters of all semaphores in state.gates_due. Call it at the end
+ * of a command. */
 void semaphore_admit(struct step *step);
 
-/* By the limit of the first applicant. */
+/* True if no permit can be granted under the limit that the gate's first applicant has named. */
 bool semaphore_is_full(const struct state *s, const struct lock *gate);
 bool semaphore_names_permit(struct slice path);
 bool semaphore_has_permits(const struct node *node);
-/* Of the admissions that follow when this lock, a gate or a permit, becomes free. */
+/* Estimates how many records the admissions change when this lock, a gate or a permit, becomes
+ * free. */
 uint64_t semaphore_weight_of_leaving(const struct lock *lock);
 
 #endif

@@ -15,12 +15,13 @@ struct timeline_mark {
 
 struct timeline {
     struct timeline_mark *ring; /* owned */
-    uint64_t count;             /* of all marks ever added */
+    uint64_t count;             /* the number of marks ever added */
 };
 
-/* The revisions above `after` have this time, up to the next mark. `after` must increase. */
+/* Records `time_ms` as the time of the revisions above `after`, up to the next mark. `after` must
+ * increase with each call. */
 void timeline_add(struct timeline *t, uint64_t after, uint64_t time_ms);
-/* 0 if the time is unknown. */
+/* Returns the time of the revision in ms, or 0 if it is unknown. */
 uint64_t timeline_find(const struct timeline *t, uint64_t revision);
 void timeline_release(struct timeline *t);
 

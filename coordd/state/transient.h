@@ -12,13 +12,15 @@
 
 #include "coordd/state/step.h"
 
-/* A lock at or below it is held, waited for or delayed. */
+/* True if a lock at or below the node is held, waited for or delayed. */
 bool transient_is_in_use(const struct state *s, const struct node *node);
-/* It is transient, and has no lock, content or child. */
+/* True if the node is transient, and has no lock, content or child. */
 bool transient_is_spent(const struct node *node);
-/* The lock is about to be freed. */
+/* Remembers the lock's path for transient_sweep, if its node or an ancestor is transient. Call it
+ * just before the lock is freed. */
 void transient_note_unlocked(struct state *s, const struct lock *lock);
-/* Restores the invariant. step NULL: in the present revision, and without events. */
+/* Removes the transient nodes whose last lock has ended, or makes them permanent if they have
+ * content or children. If `step` is NULL, it uses the current revision and emits no events. */
 void transient_sweep(struct state *s, struct step *step);
 
 #endif

@@ -8,15 +8,16 @@ enum { WHO_BYTES_MAX = 255 };
 
 /* NULL, or a constant that says what is wrong with the pattern. */
 const char *who_check(struct slice pattern);
-/* 0: no match. Of several matches the highest decides: the name, the longest prefix, `known`,
- * `anyone`. */
+/* Returns how well the pattern matches the principal, or 0 if it does not. The exact name ranks
+ * highest, then the longest prefix, `known` and `anyone`. */
 uint32_t who_rank(struct slice pattern, struct slice principal);
-/* member:N or, only in a Byzantine cell, operator:NAME. No list or quota restricts them. */
+/* True if the principal is member:N, or operator:NAME, which only Byzantine cells have. No access
+ * list or quota restricts them. */
 bool who_is_operator(struct slice principal);
 bool who_is_member(struct slice principal);
-/* A certificate or the kernel has named it. */
+/* True if the principal is authenticated, by a certificate or by the kernel. */
 bool who_is_known(struct slice principal);
-/* Known, and neither member:N nor uid:N. */
+/* True if the principal is authenticated, and is neither member:N nor uid:N. */
 bool who_is_certified_user(struct slice principal);
 
 #endif

@@ -9,11 +9,11 @@
 
 struct backup_download;
 
-/* Deletes the file that a killed server has left. */
+/* Creates the download handler, and deletes any partial backup that a killed server has left. */
 struct backup_download *backup_download_new(struct backup_host *host);
 void backup_download_free(struct backup_download *d);
 struct backup_feed *backup_download_feed(struct backup_download *d);
-/* Answers on the stream, now or in a later round. */
+/* Handles a BackupRequest, and answers it on `stream`, now or in a later round. */
 void backup_download_request(struct backup_download *d, uint64_t stream, const char *principal,
                              const Coord__V1__BackupRequest *request);
 void backup_download_round(struct backup_download *d);

@@ -23,9 +23,10 @@ struct backup_host {
     atomic_bool attention;   /* the network thread has work to do for a backup */
     uint64_t tokens_count;
 };
-/* From any thread. */
+/* Wakes the network thread to do backup work. Any thread may call it. */
 void backup_host_wake(struct backup_host *host);
-/* Network thread. NULL, or a constant that says why this member's state must not be used. */
+/* Checks whether this member can be backed up. Returns NULL, or a constant that says why its state
+ * must not be used. Call it on the network thread. */
 const char *backup_host_refusal(const struct backup_host *host);
 
 /* Set in the tokens of a backup's checkpoint reads, and never in the replica's. */
@@ -49,16 +50,16 @@ enum feed_phase {
 struct backup_feed {
     bool is_plain; /* its files are for a client of a Byzantine cell, which checks them */
     struct backup_host *host; /* borrowed */
-    uint64_t token;           /* of the open reader, or 0; the network thread's */
+    uint64_t token;           /* identifies the open reader, or 0; network thread only */
     struct worker worker;     /* the backup thread; its mutex guards all below */
     enum feed_phase phase;
-    int64_t since_ns;   /* of this phase */
+    int64_t since_ns;   /* when this phase began */
     int64_t working_ns; /* when the backup thread last made progress; 0: it waits, or is idle */
     struct backup_minimum minimum;
     uint64_t fed_bytes;
     const char *error; /* constant */
     bool cancelled;
-    /* The backup thread's during FEED_HAS_CHUNK: */
+    /* The backup thread owns these fields during FEED_HAS_CHUNK. */
     struct backup_info info; /* without revision and records_count */
     struct buffer chunk, about;
     bool last;
@@ -66,22 +67,25 @@ struct backup_feed {
 
 /* ---- backup thread ---- */
 
-/* Brackets all use of the backup's disk, so that a stall is noticed. */
+/* Starts or stops stall detection. Call it before and after all use of the backup's disk. */
 void backup_feed_set_working(struct backup_feed *f, bool working);
 /* Waits for the first or next chunk. Returns NULL, or a constant that says why there is none. */
 const char *backup_feed_next(struct backup_feed *f, struct backup_minimum minimum);
-/* Notes progress. NULL, or a constant if the client has given up or the server is stopping. */
+/* Records that the backup thread makes progress. Returns NULL, or a constant message if the client
+ * has given up or the server is stopping. */
 const char *backup_feed_interruption(struct backup_feed *f);
 void backup_feed_end(struct backup_feed *f);
 
 /* ---- network thread ---- */
 
 void backup_feed_round(struct backup_feed *f);
-/* NULL, or a constant if the backup thread makes no progress. The caller holds the mutex. */
+/* Returns a constant error message if the backup thread has stalled, else NULL. The caller holds
+ * the mutex. */
 const char *backup_feed_stall(const struct backup_feed *f);
-/* A REPLICA_EVENT_CHECKPOINT_READ; ignored unless this feed waits for it. */
+/* Passes the chunk of a REPLICA_EVENT_CHECKPOINT_READ to the backup thread. Ignores an event that
+ * this feed does not wait for. */
 void backup_feed_take(struct backup_feed *f, const struct replica_event *event);
-/* Ends the backup thread. */
+/* Stops the backup thread, and waits until it has ended. */
 void backup_feed_stop(struct backup_feed *f);
 
 #endif

@@ -3,8 +3,9 @@
  *   NAME-CELLID-mSEAT-20261219T041000Z.backup
  *   NAME-CELLID-mSEAT-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
  *
- * Files with any other name are never touched, so members and cells can share a folder. Every call
- * but the first blocks on the disk; one that returns false has set `why` (BACKUP_WHY_BYTES). */
+ * Files with any other name are never touched, so members and cells can share a folder. All
+ * functions except backup_name_parse and backup_folder_init block on the disk; one that returns
+ * false has set `why` (BACKUP_WHY_BYTES). */
 #ifndef COORD_HOST_BACKUP_FOLDER_H
 #define COORD_HOST_BACKUP_FOLDER_H
 
@@ -25,7 +26,8 @@ struct backup_folder {
 struct backup_name {
     uint64_t seat, epoch, time_ms;
 };
-/* Whether it is the name of a scheduled backup of this cell, from any seat and epoch. */
+/* Parses a file name into *ret. Returns false unless it names a scheduled backup of this cell, from
+ * any seat and epoch. */
 bool backup_name_parse(const char *name, const uint8_t cell[REPLICA_CELL_ID_BYTES],
                        struct backup_name *ret);
 
@@ -33,9 +35,9 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
                         uint32_t seat, uint64_t epoch);
 /* Creates the folder, but not its parents: a missing parent is often a missing mount. */
 MUST_USE bool backup_folder_create(const struct backup_folder *f, char *why);
-/* The Unix time of the newest backup that is not later than now_ms; 0 if there is none. */
+/* Returns the Unix time in ms of the newest backup that is not later than now_ms, or 0. */
 uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms);
-/* Durably renames `partial` to the name for that time, which it writes to `path`. */
+/* Durably renames f->partial to the backup name for time_ms, and writes the new path to `path`. */
 MUST_USE bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
                                     char path[BACKUP_PATH_BYTES], char *why);
 /* Deletes the oldest backups until `keep` are left, but never the one of time_ms. */

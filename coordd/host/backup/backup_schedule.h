@@ -8,7 +8,8 @@
 
 struct backup_schedule;
 
-/* Both are borrowed. NULL if the thread cannot be created. */
+/* Starts the thread that makes scheduled backups. Both arguments are borrowed. Returns NULL if the
+ * thread cannot be created. */
 struct backup_schedule *backup_schedule_new(struct backup_host *host,
                                             const struct backup_config *config);
 void backup_schedule_free(struct backup_schedule *s); /* accepts NULL */

@@ -8,11 +8,12 @@
 
 struct backups;
 
-/* All are borrowed until backups_free. NULL if a thread cannot be created. */
+/* Sets up backup downloads, and scheduled backups if they are configured. The arguments are
+ * borrowed until backups_free. Returns NULL if a thread cannot be created. */
 struct backups *backups_new(struct driver *driver, const struct store *store,
                             const struct serve_config *config);
 void backups_free(struct backups *b); /* accepts NULL */
-/* After each round of the driver. */
+/* Does the work that the backup threads have asked for. Call it after each round of the driver. */
 void backups_round(struct backups *b);
 
 #endif

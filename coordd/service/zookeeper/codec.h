@@ -55,15 +55,16 @@ enum zk_event_type { ZK_CREATED = 1, ZK_DELETED = 2, ZK_DATA_CHANGED = 3, ZK_CHI
 
 int32_t zk_take_int(struct reader *r);
 int64_t zk_take_long(struct reader *r);
-/* A string or buffer. `data` is NULL for null. */
+/* Reads a string or buffer. The result's `data` is NULL for the protocol's null. */
 struct slice zk_take_bytes(struct reader *r);
-/* The length of a vector; 0 for null. Fails if so many elements cannot follow. */
+/* Reads the length of a vector, which is 0 for null. Fails the reader if the input is too short for
+ * so many elements. */
 uint32_t zk_take_count(struct reader *r);
 struct zk_acl_entry zk_take_acl_entry(struct reader *r);
 
 struct zk_handshake {
     int32_t timeout_ms;
-    uint64_t session; /* 0: a new one */
+    uint64_t session; /* 0 asks for a new session */
     struct slice password;
     bool has_read_only; /* clients before ZooKeeper 3.4 send no such byte, and expect none */
 };
@@ -79,23 +80,27 @@ struct zk_op {
     int64_t ttl_ms;
     bool watch;
 };
-/* False if it is cut off, or the opcode has no such arguments. */
+/* Decodes the arguments of an operation with one path. Returns false if they are truncated, or
+ * `opcode` is not such an operation. */
 bool zk_decode_op(struct reader *r, int32_t opcode, struct zk_op *ret);
-/* The next operation of a multi. False at its end, where `r` may have failed. */
+/* Decodes the next operation of a multi. Returns false at the end, or on bad input, which sets
+ * r->failed. */
 bool zk_decode_part(struct reader *r, struct zk_op *ret);
 
 /* ---- encoding ---- */
 
 void zk_put_int(struct buffer *out, int32_t value);
 void zk_set_int(struct buffer *out, size_t at, int32_t value);
-void zk_put_bytes(struct buffer *out, struct slice bytes); /* null if `data` is NULL */
+/* Appends a string or buffer with its length, or the protocol's null if bytes.data is NULL. */
+void zk_put_bytes(struct buffer *out, struct slice bytes);
 void zk_put_stat(struct buffer *out, const struct zk_stat *stat);
-/* Returns where the frame begins, for zk_end_frame. */
+/* Appends the header of a reply. Returns the frame's offset in `out`, for zk_end_frame. */
 size_t zk_begin_reply(struct buffer *out, int32_t xid, uint64_t zxid, enum zk_error error);
 void zk_end_frame(struct buffer *out, size_t begin);
 void zk_put_empty_reply(struct buffer *out, int32_t xid, uint64_t zxid, enum zk_error error);
 void zk_put_event(struct buffer *out, enum zk_event_type type, struct slice path);
-/* A timeout of 0 says that the session has expired. */
+/* Appends the reply to a handshake. A timeout of 0 tells the client that its session has
+ * expired. */
 void zk_put_handshake(struct buffer *out, const struct zk_handshake *answer);
 void zk_put_part(struct buffer *out, int32_t opcode);
 void zk_put_failed_part(struct buffer *out, enum zk_error error);

@@ -13,8 +13,8 @@ struct client_stream;
 
 void zookeeper_message(struct service *sv, struct client_stream *s, struct slice bytes);
 void zookeeper_put_redirect(struct client_stream *s, const Coord__V1__Redirect *redirect);
-enum { ZOOKEEPER_REPLY_MEMBERS = 5 }; /* the field of a MemberList */
-/* The answer to the oldest OpenSession of this stream. */
+enum { ZOOKEEPER_REPLY_MEMBERS = 5 }; /* the number of the reply's MemberList field */
+/* Passes the answer to the stream's oldest OpenSession to the connection that asked for it. */
 void zookeeper_session_opened(struct service *sv, struct client_stream *s, struct slice answer);
 
 /* ---- any stream ---- */
@@ -24,34 +24,39 @@ size_t zookeeper_watches_count(const struct client_stream *s);
 
 /* ---- a native client's command ---- */
 
-/* Whether it has what only feature level 5 allows. */
+/* True if the import has a node that needs feature level 5. */
 bool zookeeper_import_is_large(const Coord__V1__ZooKeeperImport *import);
-/* Gives a Delete or an import the limits of trees, if it needs them. */
+/* Sets command->level to ZK_LARGE_LEVEL if a Delete or an import needs the larger limits of
+ * trees. */
 void zookeeper_stamp(const struct service *sv, Coord__V1__Command *command);
 
 /* ---- an entry ---- */
 
-/* For state_output.zookeeper.before_write. */
+/* Builds the replies to the reads that `write` has overtaken, just before it is applied. It is the
+ * hook state_output.zookeeper.before_write. */
 void zookeeper_before_write(void *service, const Coord__V1__ZooKeeperWrite *write);
-/* Sends the events and results of sv->delivery. False: the budget did not suffice. */
+/* Sends the events and results of sv->delivery to ZooKeeper clients. Returns false if the budget
+ * ran out first. */
 bool zookeeper_deliver(struct service *sv);
 void zookeeper_audit_write(struct service *sv, const struct state_audit *applied);
-/* It has ended, or is being ended by force. */
+/* Closes the ZooKeeper connection, if any, of a session that has ended or is being killed. */
 void zookeeper_session_lost(struct service *sv, uint64_t session);
 
 /* ---- a new leader ---- */
 
-/* How long it waits for the client of such a session, whatever was handed over. */
+/* Returns how long a new leader waits for the client of a ZooKeeper session with this timeout,
+ * whatever time was handed over. */
 uint32_t zookeeper_return_ms(uint32_t timeout_ms);
 
 /* ---- a step ---- */
 
-/* At the leader: answers and orders what can be, and reaps. */
+/* Answers the reads and queues the writes that are ready, and proposes to delete due container and
+ * TTL nodes. Only the leader calls it. */
 void zookeeper_serve(struct service *sv);
 /* Moves the connections' output to their streams. */
 void zookeeper_flush(struct service *sv);
 int64_t zookeeper_wake_at(const struct service *sv);
-/* After all streams have ended. */
+/* Frees sv->zookeeper. Call it after all streams have ended. */
 void zookeeper_release(struct service *sv);
 
 #endif

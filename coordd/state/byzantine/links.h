@@ -18,10 +18,10 @@
 
 enum {
     LINK_TAG_BYTES = 16,
-    LINKS_ENDED_MAX = 16384, /* then the lowest is forgotten, and raises the floor */
+    LINKS_ENDED_MAX = 16384, /* beyond it the lowest id is forgotten, and the floor rises */
     KEY_SET_BYTES_MAX = 4096,
     LINKS_LEVEL_FIRST = 4, /* the feature level of a state that names none */
-    LINKS_LEVEL_MAX = 6,   /* a state of a higher one is not loaded */
+    LINKS_LEVEL_MAX = 6,   /* a state of a higher level is not loaded */
 };
 
 /* The latest link of a session. Link ids rise. */
@@ -30,7 +30,7 @@ struct state_link {
     uint64_t number;  /* of its last applied message */
     uint64_t renewal; /* the link that last restarted the lease */
     uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
-    bool ended; /* the session has */
+    bool ended; /* the session has ended */
 };
 
 struct session_links {
@@ -44,25 +44,30 @@ struct session_links {
 
 /* ---- for the replica; results are borrowed until the next change ---- */
 
-/* The key set is opaque here, and not empty. The first call makes a new state Byzantine. */
+/* Stores a copy of the key set, which is opaque here and must not be empty. The first call makes a
+ * new state Byzantine. */
 void state_set_key_set(struct state *s, struct slice key_set);
-struct slice state_key_set(const struct state *s); /* empty in a Paxos cell */
+/* Returns the stored key set, which is empty in a Paxos cell. */
+struct slice state_key_set(const struct state *s);
 
 uint32_t state_level(const struct state *s);
-void state_set_level(struct state *s, uint32_t level); /* a higher one */
+/* Raises the feature level of a Byzantine state. `level` must be above the current one. */
+void state_set_level(struct state *s, uint32_t level);
 
-/* Both return NULL if there is none. */
+/* Returns the session's latest link, or NULL. */
 const struct state_link *state_link(const struct state *s, uint64_t session);
+/* Returns the latest link of the session with this nonce, or NULL. */
 const struct state_link *state_link_of_nonce(const struct state *s, const uint8_t *nonce);
-/* No forgotten link has a higher id. */
+/* Returns the highest id of any link that the state has forgotten in this epoch, or 0. */
 uint64_t state_links_floor(const struct state *s);
-/* NULL if there is no such session. */
+/* Returns the principal that opened the session, or NULL if there is no such session. */
 const char *state_session_principal(const struct state *s, uint64_t session);
 
-/* The session must exist and have a client. The link renews it unless force holds it. */
+/* Records `id` as the latest link of the session, which must exist and have a client. The link
+ * counts as a renewal unless the session is being killed or has a revoked lock. */
 void state_link_begin(struct state *s, uint64_t session, uint64_t id, const uint8_t *tag);
 void state_link_advance(struct state *s, uint64_t session);
-/* The session has just ended. It need not have a link. */
+/* Marks the session's link, if it has one, as ended. Call it when the session has just ended. */
 void state_link_end(struct state *s, uint64_t session);
 
 /* ---- for this folder ---- */
@@ -71,11 +76,13 @@ void links_walk(const struct state *s, void (*see)(void *context, const struct r
                 void *context);
 void links_put_key(const struct state *s, const struct record *r, struct buffer *key);
 void links_put_value(const struct state *s, const struct record *r, struct buffer *value);
-/* `key` is without the kind. NULL: the record is invalid. */
+/* Loads a link, the key set or the level from its record; `key` lacks the kind. Returns NULL if the
+ * record is invalid. */
 struct record *links_load(struct state *s, struct slice key, struct slice value);
-/* NULL, or the broken invariant. */
+/* Checks the invariants of the links. Returns the one that is broken, or NULL. */
 const char *links_check(const struct state *s);
-void links_forget_all(struct state *s); /* for a new epoch; the key set stays */
+/* Removes all links and resets the floor, for a new epoch. The key set stays. */
+void links_forget_all(struct state *s);
 void links_free_all(struct state *s);
 
 #endif

@@ -9,8 +9,8 @@
 #include "coordd/state/record.h"
 #include "libcoord/base/lthash.h"
 
-/* Between batches, and not before a state is loaded. `crypto` is the same in each call, and its
- * context outlives the state. */
+/* Returns the cryptographic hash of all records. Call it between batches, once the state is loaded.
+ * `crypto` must be the same in each call, and its context must outlive the state. */
 struct lthash_digest state_root(struct state *s, const struct lthash_crypto *crypto);
 
 /* ---- for the ledger ---- */

@@ -96,9 +96,9 @@ struct touching {
     const struct state *state;
     state_touch *touch;
     void *context;
-    uint64_t session;  /* of the command */
+    uint64_t session;  /* Command.session */
     bool complete;     /* the result of state_write_set */
-    bool creates_node; /* of the command */
+    bool creates_node; /* Command.creates_node */
 };
 
 static inline void touch(const struct touching *t, struct slice path, bool now)
@@ -106,7 +106,9 @@ static inline void touch(const struct touching *t, struct slice path, bool now)
     t->touch(t->context, path, now);
 }
 
-void touch_made(const struct touching *t, struct slice path, bool parents, bool now); /* node.c */
+/* Adds a node that may be created, and the ancestors that this changes, to the write set
+ * (node.c). */
+void touch_made(const struct touching *t, struct slice path, bool parents, bool now);
 void touch_removed(const struct touching *t, struct slice path);
 void touch_lock(const struct touching *t, struct slice path, bool clears);
 void touch_session(struct touching *t, uint64_t id, bool ends);
@@ -122,15 +124,15 @@ static inline void touch_nothing(const struct touching *t, const void *c)
 
 struct weighing {
     const struct state *state;
-    uint64_t session;  /* of the command */
+    uint64_t session;  /* from the command */
     bool creates_node; /* likewise */
 };
 
-/* Of one holder that leaves the lock of `path`. */
+/* Estimates how many more records change when one holder leaves the lock of `path`. */
 uint64_t weight_of_leaving(const struct state *s, const char *path);
-/* Of the ancestors that may have to be created (node.c). */
+/* Returns the extra weight of the ancestors of `path` that may have to be created (node.c). */
 uint64_t weight_of_parents(const char *path);
-/* Of the end of a session. */
+/* Estimates how many records change when the session ends. */
 uint64_t weight_of_session(const struct state *s, uint64_t id);
 
 static inline uint64_t weigh_nothing(const struct weighing *w, const void *c)

@@ -7,9 +7,9 @@
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
 
-enum { ZK_LEVEL = 4 }; /* the feature level of all commands */
+enum { ZK_LEVEL = 4 }; /* the feature level that ZooKeeper commands need */
 
-/* Nodes with equal ACLs share one. */
+/* A ZooKeeper ACL. Nodes with equal ACLs share one. */
 struct zk_acl {
     struct avl_node by_bytes;
     struct zk_trees *trees; /* borrowed */
@@ -20,22 +20,28 @@ struct zk_acl {
     uint8_t bytes[]; /* for each entry the permissions, the scheme and the id */
 };
 
-/* acls.c. The first two return NULL for an invalid ACL, else one that lasts for the batch. */
+/* Finds or creates the shared ACL with this encoding (acls.c). It lasts at least for the batch.
+ * Returns NULL if the ACL is invalid. */
 struct zk_acl *zk_acl_from_bytes(struct state *s, struct slice bytes);
+/* Encodes the entries, and returns their shared ACL, or NULL, as zk_acl_from_bytes does. */
 struct zk_acl *zk_acl_from_entries(struct state *s, Coord__V1__ZooKeeperAcl *const *entries,
                                    size_t count);
 struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms);
-int64_t zk_acl_quota_bytes(const struct zk_acl *acl); /* for each node that has it */
+/* Returns the bytes that quotas count for this ACL, for each node that has it. */
+int64_t zk_acl_quota_bytes(const struct zk_acl *acl);
 void zk_acl_hold(struct zk_acl *acl);
 void zk_acl_drop(struct zk_acl *acl);
 
-/* znode.c */
+/* ---- znode.c ---- */
+
 void znode_attach(struct state *s, struct node *node, const struct znode_fields *fields);
-/* znode_put_fields, with a note in the undo log. */
+/* Replaces the fields of the node's znode, and saves the old ones if the undo log is open. */
 void znode_change(struct state *s, struct node *node, const struct znode_fields *fields);
-/* Versions wrap, and skip -1, which matches any in a request. */
+/* Returns the version after `version`. Versions wrap around and skip -1, which means any version in
+ * a request. */
 int32_t znode_next_version(int32_t version);
-/* Sets the content, and whether it is null. The version is the caller's to set. */
+/* Sets the node's content, whether it is null, and its `fields`. The caller sets the version in
+ * `fields`. */
 void znode_write(struct step *step, struct node *node, ProtobufCBinaryData data, bool is_null,
                  struct znode_fields fields);
 void znode_delete(struct step *step, struct node *node, struct slice path);

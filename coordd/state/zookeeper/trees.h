@@ -18,11 +18,11 @@ struct node;
 struct zk_trees {
     uint64_t nodes_count, ephemerals_count, sessions_count;
     struct avl acls;       /* of struct zk_acl, by their bytes */
-    struct zk_acl *unused; /* those among them that may have no node any more */
+    struct zk_acl *unused; /* ACLs that may have lost their last node */
     struct avl reapable;   /* of struct znode, by serial */
     uint64_t last_serial;
     struct state_event_acls removed; /* of the node that was removed last */
-    struct zk_result *last_result;   /* of the batch at hand */
+    struct zk_result *last_result;   /* of the current batch */
 };
 
 enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER = 8 };
@@ -30,7 +30,7 @@ enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER
 /* The value of a ZNODE record. */
 struct znode_fields {
     int32_t version, aversion;
-    uint32_t creations; /* of children; the next sequential suffix */
+    uint32_t creations; /* children ever created; the next sequential suffix */
     uint8_t flags;
     uint64_t mtime_ms;
     uint64_t ttl_ms;    /* 0: none */
@@ -43,7 +43,7 @@ struct znode {
     struct znode_fields fields;
     /* In memory only. */
     uint64_t descendants_count;
-    uint64_t names_bytes; /* of its children */
+    uint64_t names_bytes; /* the total length of its children's names */
     uint32_t path_bytes;
     uint64_t serial; /* not 0: it is in `reapable` */
     struct avl_node by_serial;
@@ -51,7 +51,8 @@ struct znode {
 
 /* ---- node.c ---- */
 
-/* The node is new, and its parent has a znode. It gets the parent's ACL. */
+/* Gives a new node a znode with its parent's ACL, and counts the creation at the parent, which must
+ * have a znode. */
 void znode_added(struct state *s, struct node *node);
 void znode_content_set(struct state *s, struct node *node);
 void znode_take_out(struct state *s, struct node *node);
@@ -62,23 +63,25 @@ struct state_event_acls znode_acls(const struct node *node);
 
 /* ---- quotas ---- */
 
-/* What the node's ACL adds to the usage of `bytes`; 0 outside trees. */
+/* Returns the bytes that quotas count for the node's ZooKeeper ACL, or 0 outside trees. */
 uint64_t znode_quota_bytes(const struct node *node);
 
 /* ---- records ---- */
 
 void znode_put_value(const struct znode *z, struct buffer *value);
 uint64_t znode_bytes(const struct znode *z);
-/* NULL: there is no node, or the record is invalid. */
+/* Loads the node's znode from its record. Returns NULL if `node` is NULL, or the record is
+ * invalid. */
 struct record *znode_load(struct state *s, struct node *node, struct slice value);
-/* NULL, or the invariant that is broken. */
+/* Checks the invariants of ZooKeeper trees. Returns the one that is broken, or NULL. */
 const char *zk_check_all(const struct state *s);
 
 /* ---- others ---- */
 
-/* By the level that the leader gave the command. */
+/* Returns the size limits for the command, which depend on the level that the leader gave it. */
 const struct limits *zk_limits_of(const Coord__V1__Command *c);
-/* Events and the undo log borrow ACLs, so these outlive their last node until the next batch. */
+/* Frees the ACLs that no node has. Events and the undo log borrow ACLs, so call it only when those
+ * of the last batch are no longer needed. */
 void zk_free_unused_acls(struct state *s);
 Coord__V1__ZooKeeperStat *znode_describe(const struct znode *z, struct arena *arena);
 

@@ -12,7 +12,7 @@
 enum zk_error {
     ZK_OK = 0,
     ZK_SYSTEM_ERROR = -1,
-    ZK_NOT_REACHED = -2, /* a part of a multi behind the one that failed */
+    ZK_NOT_REACHED = -2, /* a part of a multi after the one that failed */
     ZK_MARSHALLING_ERROR = -5,
     ZK_UNIMPLEMENTED = -6,
     ZK_BAD_ARGUMENTS = -8,
@@ -28,7 +28,8 @@ enum zk_error {
 };
 
 enum {
-    /* Of a session's nodes, which all go in one step; beyond it SYSTEMERROR. */
+    /* The weight of a session's ephemeral nodes, which are all deleted in one step; beyond it
+     * SYSTEMERROR. */
     ZK_EPHEMERALS_WEIGHT_MAX = 4 * 1024 * 1024,
     ZK_ACL_ENTRIES_MAX = 256,       /* of a node; beyond it INVALIDACL */
     ZK_ACL_BYTES_MAX = 64 * 1024,   /* of its schemes and ids together; likewise */
@@ -43,20 +44,22 @@ enum {
 
 /* ---- paths (paths.c) ---- */
 
-/* Writes the cell's path for a client's, with a NUL. ERR_INVALID or ERR_TOO_LARGE: no node can have
- * it. */
+/* Joins `root` and a client's `path` into the cell's path, in `room` with a NUL. Returns
+ * ERR_INVALID or ERR_TOO_LARGE if no node can have that path. */
 MUST_USE enum err zk_path_join(struct slice root, struct slice path, char room[ZK_PATH_BYTES],
                                struct slice *ret);
-/* Whether the path is valid only because it lies in a tree. */
+/* True if the path exceeds the cell's usual limits, but is valid because it lies in a ZooKeeper
+ * tree. */
 bool zk_path_is_long(const struct state *s, struct slice path);
-/* For the log, because the protocol has no text for ERR_TOO_LARGE. */
+/* Names the limits on paths for the log, because the protocol has no text for ERR_TOO_LARGE. */
 extern const char zk_path_limits[];
-/* The client's path of one at or below the root. */
+/* Returns `path` as a ZooKeeper client sees it, without `root`. It must be at or below `root`. */
 struct slice zk_path_of_client(struct slice root, struct slice path);
-/* The cost of changing the node at `root` + `path`. Either may be empty. A unit takes about 10 ns
- * in a deletion, and up to 50 ns in other changes. */
+/* Returns the cost of changing the node at `root` + `path`. Either may be empty. A unit takes about
+ * 10 ns in a deletion, and up to 50 ns in other changes. */
 uint64_t zk_path_weight(struct slice root, struct slice path);
-/* ZooKeeper forbids more characters than the cell does. */
+/* True if the path is UTF-8, and has none of the characters that ZooKeeper forbids but the cell
+ * allows. */
 bool zk_path_has_legal_characters(struct slice path);
 
 /* ---- ACLs (acls.c) ---- */
@@ -75,12 +78,14 @@ struct zk_identities {
 
 struct reader zk_acl_reader(const struct zk_acl *acl);
 bool zk_acl_next(struct reader *r, struct zk_acl_entry *ret);
-/* Whether the identities have one of the permissions. */
+/* True if the ACL gives the identities at least one of `perms`, or one of them is the superuser. */
 bool zk_acl_allows(const struct zk_acl *acl, struct zk_identities who, uint32_t perms);
-/* Whether an ACL may have this entry. The scheme `auth` is replaced before. */
+/* True if an ACL may have an entry with this scheme and id. The caller replaces the scheme `auth`
+ * first. */
 bool zk_acl_entry_is_valid(struct slice scheme, struct slice id);
-bool zk_is_sasl(struct slice scheme); /* such an entry needs feature level 5 */
-/* A digest's user, without the colon and the hash. */
+/* True if the scheme is `sasl`. Such an entry needs feature level 5. */
+bool zk_is_sasl(struct slice scheme);
+/* Returns the user name of a digest id, without the colon and the hash. */
 struct slice zk_digest_user(struct slice id);
 
 /* ---- nodes (queries.c) ---- */
@@ -99,49 +104,56 @@ struct znode;
 
 bool zk_any(const struct state *s);
 struct zk_counts zk_counts(const struct state *s);
-/* Whether a valid path lies in a tree, be there a node or not. */
+/* True if `path`, which must be valid, lies in a ZooKeeper tree, whether or not its node exists. */
 bool zk_covers(const struct state *s, struct slice path);
 enum zk_tree { ZK_TREE_NONE, ZK_TREE_IMPORTS, ZK_TREE_SERVES };
 enum zk_tree zk_tree_at(const struct state *s, struct slice root);
 
-const struct znode *zk_find(const struct state *s, struct slice path); /* or NULL */
+/* Returns the znode at `path`, or NULL if the node is missing or in no tree. */
+const struct znode *zk_find(const struct state *s, struct slice path);
 struct zk_stat zk_stat_of(const struct znode *z);
 const struct zk_acl *zk_acl_of(const struct znode *z);
-struct slice zk_data_of(const struct znode *z); /* `data` is NULL for null data */
+/* Returns the node's content. The result's `data` is NULL for ZooKeeper's null. */
+struct slice zk_data_of(const struct znode *z);
 struct slice zk_name_of(const struct znode *z);
 struct slice zk_path_of(const struct znode *z, char room[ZK_PATH_BYTES]);
 uint64_t zk_descendants_of(const struct znode *z);
-uint64_t zk_names_bytes_of(const struct znode *z);                            /* of its children */
-const struct znode *zk_child_above(const struct znode *z, struct slice name); /* or NULL */
-/* These two return the one behind `previous`, or with NULL the first. */
+/* Returns the total length of the names of the node's children. */
+uint64_t zk_names_bytes_of(const struct znode *z);
+/* Returns the first child whose name sorts after `name`, or NULL. */
+const struct znode *zk_child_above(const struct znode *z, struct slice name);
+/* Returns the child after `previous`, or the first if that is NULL. Returns NULL at the end. */
 const struct znode *zk_next_child(const struct znode *z, const struct znode *previous);
+/* Returns the session's ephemeral node after `previous`, or the first if that is NULL. Returns NULL
+ * at the end. */
 const struct znode *zk_next_ephemeral(const struct state *s, uint64_t session,
                                       const struct znode *previous);
-/* The container or TTL node behind *cursor, which starts at 0 and is moved on; or NULL. */
+/* Returns the next container or TTL node, or NULL at the end. Advances *cursor, which starts at
+ * 0. */
 const struct znode *zk_next_reapable(const struct state *s, uint64_t *cursor);
 bool zk_is_due(const struct znode *z, uint64_t time_ms);
 
-/* Whether it is a ZooKeeper session with this password. */
+/* True if `session` is a ZooKeeper session with this password. */
 bool zk_session_authentic(const struct state *s, uint64_t session, struct slice password);
 
 /* ---- what a ZooKeeperWrite did (write.c) ---- */
 
 struct zk_part_result {
-    struct slice path;   /* of a create: the client's */
+    struct slice path;   /* after a create: the path as the client sees it */
     struct zk_stat stat; /* after a create, set or set ACL */
 };
 
-/* The write has no other answer. */
+/* The result of a ZooKeeperWrite, which has no other answer. */
 struct zk_result {
     const struct zk_result *next; /* in the batch */
     uint64_t session, number;
     bool is_void; /* out of order, or its session or tree is gone; nothing below is set */
-    uint32_t events_begin, events_end; /* its own among those of the batch; always set */
+    uint32_t events_begin, events_end; /* its range in the batch's events; always set */
     uint64_t zxid;
     enum zk_error error;
     uint32_t failed;   /* the index of the part with that error */
-    const char *limit; /* of ZK_SYSTEM_ERROR or ZK_BAD_ARGUMENTS: what it ran into, or "" */
-    struct zk_part_result *parts; /* without an error: one for each */
+    const char *limit; /* the limit that caused ZK_SYSTEM_ERROR or ZK_BAD_ARGUMENTS, or "" */
+    struct zk_part_result *parts; /* one for each part, if there is no error */
 };
 
 #endif

@@ -18,11 +18,13 @@
 #include "libcoord/src/inner.h"
 
 #define CALL_PENDING ((coord_error)-1)
-enum { CALL_STEPS_MAX = 6 }; /* scheduled at a time */
+enum { CALL_STEPS_MAX = 6 }; /* the most that are scheduled at a time */
 
-/* `e` and the thread's error detail are the outcome of the previous step. */
+/* Runs one step of a call. `e` and the thread's error detail are the outcome of the previous
+ * step. */
 typedef coord_error call_step(struct call *c, coord_error e);
-/* Copies from a successful answer, under the group's mutex. False: the answer is incomplete. */
+/* Copies the results from a successful answer, under the group's mutex. Returns false if the answer
+ * is incomplete. */
 typedef bool call_take(struct call *c, const Coord__V1__Answer *answer);
 /* Returns the outcome of a wait, or CALL_PENDING. Runs under session.mutex. */
 typedef coord_error call_condition(const struct call *c);
@@ -73,7 +75,7 @@ struct call {
     struct coord_session *session; /* NULL for a call of the client; counted if is_async */
     struct call_group *group;
     int64_t began_ns, deadline_ns;
-    uint64_t cancels_count, interrupts_count; /* of the group */
+    uint64_t cancels_count, interrupts_count; /* the group's counts when the call began */
 
     /* For the operation. */
     coord_result result;     /* owns the data that it points to, but not the handles */
@@ -100,12 +102,12 @@ struct call {
     enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
     call_take *take;
     call_condition *condition;
-    struct exchange *exchange; /* counted; the last one */
+    struct exchange *exchange; /* counted; the call's latest exchange */
     bool cached;               /* the answer may be cached */
-    bool queues;               /* for a lock */
+    bool queues;               /* the request may wait in a lock's queue */
     uint64_t behind;           /* the last event before the answer, which is delivered first */
     coord_error status;
-    unsigned cause; /* beside `detail` */
+    unsigned cause; /* the cause (cause.h) that goes with `detail` */
 
     /* call_new does not clear the fields from here on: they are a third of the struct. */
     char detail[DETAIL_BYTES];
@@ -117,22 +119,26 @@ _Static_assert(sizeof(struct call) <= 1024, "glibc's cache per thread holds no l
 
 /* ---- running a call (call.c) ---- */
 
-/* An asynchronous call. call_run takes it over. */
+/* Allocates an asynchronous call. call_run takes ownership of it. */
 struct call *call_new(coord_done_callback *done, void *context);
-/* Runs the call on from the outcome of its first step; returns the public function's result. */
+/* Runs the call's remaining steps, given the outcome `e` of the first. Returns the public
+ * function's result. */
 coord_error call_run(struct call *c, coord_error e);
 
-/* The first step begins with one of these, which check the common arguments. */
+/* Checks the common arguments, and begins a call of the session. The first step of every call
+ * starts with one of the call_begin functions. */
 coord_error call_begin(struct call *c, struct coord_session *session, int64_t deadline_ms);
 coord_error call_begin_client(struct call *c, struct coord_client *client, int64_t deadline_ms);
-/* Also sets c->path. */
+/* Begins a call as call_begin does, and validates `path` and stores it in c->path. */
 coord_error call_begin_path(struct call *c, struct coord_session *session, const char *path,
                             int64_t deadline_ms);
-/* Also sets c->node. */
+/* Begins a call of the node's session, and stores a reference to the node in c->node. */
 coord_error call_begin_node(struct call *c, struct coord_node *node, int64_t deadline_ms);
-/* For a call that frees its object. It runs even with a bad deadline, and then fails. */
+/* Begins a call that frees its object. With an invalid deadline the call still runs, and fails
+ * afterwards. */
 coord_error call_begin_release(struct call *c, struct coord_session *session, int64_t deadline_ms);
-/* For a read of the library's own, without a deadline. `path` is inside the cell. */
+/* Begins a read that the library makes for itself, without a deadline. `path` is inside the
+ * cell. */
 coord_error call_begin_own(struct call *c, struct coord_session *session, const char *path);
 /* Turns a call of the client into one of this session, before its first wait. */
 void call_move(struct call *c, struct coord_session *session);
@@ -147,76 +153,91 @@ bool call_is_cancelled(const struct call *c);
 
 /* Frees the data of a result that is not used again. */
 void result_release(const coord_result *r);
-/* The same, and leaves it empty. */
+/* Frees the data of a result, and resets it to empty. */
 void result_clear(coord_result *r);
-/* Removes what a failed call must not show. */
+/* Clears the result of a failed call, except for its error, revision and transaction result. */
 void result_fail(coord_result *r);
-/* Moves the result to the ret_ arguments. */
+/* Moves the result to the ret_ arguments of a blocking call. After an error it moves only `txn`. */
 void result_return(coord_result *r, const struct call_returns *ret);
 
 /* ---- requests through the session (request.c) ---- */
 
-/* `take` may be NULL. */
+/* Sends a write through the session, and waits for the answer. Here and in the next two, `take`
+ * copies from the answer, and may be NULL. */
 coord_error call_write(struct call *c, const Coord__V1__Write *write, call_take *take);
 coord_error call_read(struct call *c, const Coord__V1__Read *read, call_take *take);
 coord_error call_watch(struct call *c, const Coord__V1__Watch *watch, call_take *take);
-/* Releases a revoked lock. */
+/* Sends the Release of a revoked lock, and waits for the answer. */
 coord_error call_let_go(struct call *c, const Coord__V1__Write *write);
 coord_error call_close(struct call *c);
-/* The outcome of an answer that did not come through one of these. */
+/* Returns the outcome of an answer that did not come through the session. Passes a successful one
+ * to `take`, which may be NULL. */
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
-/* The cause of a refusal, or 0. No other function searches the message of an answer. */
+/* Returns the cause (cause.h) of a server's refusal, or 0. No other function searches the message
+ * of an answer. */
 unsigned answer_cause(const Coord__V1__Answer *a);
-/* COORD_ERR_INTERNAL: a successful answer lacks the data. */
+/* Returns COORD_ERR_INTERNAL, with the detail that a successful answer lacks its data. */
 coord_error call_odd_answer(void);
 
 /* ---- waiting (wait.c) ---- */
 
-/* Waits until the condition gives an outcome, or COORD_ERR_TIMEOUT or COORD_ERR_CANCELLED. */
+/* Waits until `condition` returns an outcome, or fails with COORD_ERR_TIMEOUT or
+ * COORD_ERR_CANCELLED. */
 coord_error call_until(struct call *c, call_condition *condition);
-/* Succeeds if the session is SAFE when the next step begins. */
+/* Waits until the session is SAFE. It succeeds only if that holds when the next step begins. */
 coord_error call_until_safe(struct call *c);
 
-/* A step: a call that runs in the callback queue goes to its end, even if the group is closed. */
+/* This step moves a call that runs in the callback queue to the back of that queue, even if the
+ * group is closed. */
 call_step call_yield;
 
 /* The functions below need the group's mutex. A wait is: lock, call_wait_begin, start the work,
  * call_wait_unlock. */
 
-/* Why the call may not start a wait, or COORD_OK. */
+/* Returns COORD_OK if the call may start a wait, or an error if it is cancelled or its group is
+ * closed. */
 coord_error call_refusal(const struct call *c);
 void call_wait_begin(struct call *c);
 coord_error call_wait_unlock(struct call *c);
-/* Ends the wait, with c->detail. Afterwards the call must not be touched. */
+/* Ends the call's wait with the outcome `e` and c->detail. Afterwards the call must not be
+ * touched. */
 void call_wait_end(struct call *c, coord_error e);
-/* Ends the wait as a cancel does. */
+/* Cancels the call's current wait, if it has one. */
 void call_give_up(struct call *c);
-/* An asynchronous call continues with `e` behind the callbacks that are queued now. */
+/* Queues an asynchronous call to continue with `e` after the callbacks that are queued now, and
+ * returns CALL_PENDING. Returns `e` for a blocking call. */
 coord_error call_requeue(struct call *c, coord_error e);
 /* Queues the asynchronous calls whose wait has ended outside a step of the session. */
 void calls_flush(struct call_group *g);
 
 /* ---- requests outside a session (exchange.c) ---- */
 
-/* These succeed even if no server answers; call_reply has the outcome until the next of them. */
+/* Sends the request to one server, waits, and continues with `next`. The call_ask functions succeed
+ * even if no server answers; call_reply has the outcome until the next of them. */
 coord_error call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
                          const char *address, int64_t timeout_ms, call_step *next);
 coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
                          const struct address_list *list, uint32_t first, int64_t timeout_ms,
                          call_step *next);
-/* The search has the call's deadline, and by default the client's patience. */
+/* Asks one server after another until one gives an acceptable answer, and continues with `next`.
+ * The search has the call's deadline, and by default client_patience_ms for each server. */
 coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
                            struct unary_search search, call_step *next);
-/* The answer of the i-th address, or NULL and the reason. */
+/* Returns the answer of the i-th server that was asked, or NULL with the reason in *ret_why. */
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
-/* After call_ask_all: the member of a Byzantine cell that gave the i-th answer, or 0. */
+/* Returns the id of the Byzantine cell's member that gave the i-th answer of call_ask_all, or 0. */
 uint32_t call_reply_member(const struct call *c, size_t i);
-unsigned call_reply_cause(const struct call *c, size_t i);  /* after call_ask_all */
-const struct unary_found *call_found(const struct call *c); /* after call_ask_first */
-coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next); /* `next` may be NULL */
-/* The call no longer waits for it. The group's mutex is held. */
+/* Returns the cause (cause.h) of the failure of the i-th request of call_ask_all, or 0. */
+unsigned call_reply_cause(const struct call *c, size_t i);
+/* Returns the result of the search that call_ask_first made. */
+const struct unary_found *call_found(const struct call *c);
+/* Waits for `pause_ms`, and continues with `next`, which may be NULL. */
+coord_error call_pause(struct call *c, int64_t pause_ms, call_step *next);
+/* Detaches the exchange from its call, and cancels its requests. The caller holds the group's
+ * mutex. */
 void exchange_abandon(struct exchange *x);
 void exchange_unref(struct exchange *x);
-void sessionless_free(struct sessionless *q); /* ops/sessionless.c */
+/* Frees the state of a request without a session (ops/sessionless.c). */
+void sessionless_free(struct sessionless *q);
 
 #endif

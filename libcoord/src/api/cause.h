@@ -6,20 +6,21 @@
 #define LIBCOORD_CAUSE_H
 
 enum {
-    /* Of a call to one server. Of the public functions, only coord_client_open reports them. */
+    /* Why a call to one server failed. Of the public functions, only coord_client_open reports
+     * these. */
     CAUSE_NO_ANSWER = 1 << 0,
     CAUSE_CERTIFICATE = 1 << 1, /* or another failure of TLS */
     CAUSE_EPOCH_WAITS = 1 << 2,
     CAUSE_OUTDATED = 1 << 3,
     CAUSE_CONNECTIONS = 1 << 8, /* a quota or another limit on connections */
-    /* Of a server's refusal. */
+    /* Why a server refused a request. */
     CAUSE_UNKNOWN_REQUEST = 1 << 4,
     CAUSE_UNKNOWN_FIELD = 1 << 5,
     CAUSE_NO_PARENT = 1 << 6,
-    CAUSE_SUCCESSOR = 1 << 7, /* the member that a step-down names */
+    CAUSE_SUCCESSOR = 1 << 7, /* the member that a step-down names is unavailable */
 };
 
-/* The causes beside this thread's coord_error_detail, or 0. Not exported. */
+/* Returns the causes that go with this thread's coord_error_detail, or 0. It is not exported. */
 unsigned detail_cause(void);
 
 #endif

@@ -20,28 +20,32 @@ struct call_group {
     struct list results;           /* asynchronous calls on their way to the callback queue */
     struct list *to_wake;          /* if set, collects blocking calls for calls_wake */
     struct call *starting;         /* its wait is being started, and may end at once */
-    atomic_uint asyncs_count;      /* whose callback has not begun */
+    atomic_uint asyncs_count;      /* asynchronous calls whose callback has not begun */
     atomic_uint_fast64_t cancels_count, interrupts_count;
     atomic_bool interrupted;
     atomic_bool closed;
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
                 pthread_mutex_t *mutex);
-/* With a thousand calls in flight, each has left the processor's cache when its answer comes. */
+/* Prefetches the call into the CPU cache. With a thousand calls in flight, each has been evicted
+ * when its answer arrives. */
 void call_prefetch(const struct call *c);
-/* Wakes the threads of these calls. No lock is held, because their next call will want it. */
+/* Wakes the threads of these blocking calls, and empties the list. Hold no lock, because their next
+ * call will need it. */
 void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
 void calls_resume(struct list *results);
 /* Hands a request to the pure session, and waits. No lock is held. */
 coord_error call_submit(struct call *c, struct client_event *event);
 
-/* The functions below need the group's mutex. */
+/* Ends the call's wait with the session's answer. This and the functions below need the group's
+ * mutex. */
 void call_answered(struct call *c, const struct client_effect *effect);
-/* After each step of the session. Returns the time at which another step is needed. */
+/* Ends the waits whose condition has an outcome, and queues the asynchronous results. Call it after
+ * each step of the session. Returns when another step is needed. */
 int64_t calls_stepped(struct call_group *g);
 void calls_cancel(struct call_group *g);
-/* Also refuses all later calls. */
+/* Cancels the group's calls, and refuses all later ones. */
 void calls_close(struct call_group *g);
 
 #endif

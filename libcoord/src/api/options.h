@@ -7,11 +7,13 @@
 
 #include <coord/coord.h>
 
-/* Copies the fields that `given` has into `defaults`, and returns that. NULL has none. If no
- * version up to this one can have its size, only that size is copied, for the caller to refuse. */
+/* Copies the fields that `given` has into `defaults`, and returns `defaults`. `given` may be NULL.
+ * If no version up to this one can have its size, only that size is copied, for the caller to
+ * refuse. */
 const void *options_complete(void *defaults, const void *given);
 
-/* A complete struct that lives until the end of the enclosing block. */
+/* Yields `given`, completed with defaults, in a struct that lives until the end of the enclosing
+ * block. */
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): `init` is a list in braces */
 #define OPTIONS_OF(type, init, given) ((const type *)options_complete(&(type)init, given))
 #define client_options_or_default(o)  OPTIONS_OF(coord_client_options, COORD_CLIENT_OPTIONS_INIT, o)

@@ -16,14 +16,16 @@ struct conn;
 struct stream;
 
 struct channel *channel_new(struct conn *server);
-/* Updates all but since_ns and is_full. Streams wait until it is ready. */
+/* Writes the channel's state, ready_ns and heard_ns to *ret. Streams wait until the state is
+ * DIAL_READY. */
 void channel_describe(struct channel *c, struct dialled *ret);
-/* Whether another stream can begin without waiting. *streams_max is the server's limit, or 0 for
+/* True if another stream can begin without waiting. *streams_max is the server's limit, or 0 for
  * none. It is updated if the server has named it on this channel. */
 bool channel_has_room(struct channel *c, uint32_t *streams_max);
-/* Another has taken its place. Unless it is ready, its streams end as H2_REFUSED. */
+/* Marks the channel as replaced by another. Unless it is ready, its streams end as H2_REFUSED. */
 void channel_supersede(struct channel *c);
-/* Its streams go on, and it closes after the last one. Accepts NULL. */
+/* Drops the owner's reference. The channel's streams go on, and it closes after the last one.
+ * Accepts NULL. */
 void channel_release(struct channel *c);
 
 /* Called by the polling thread or its guest (poller_enter), with no lock held. `message` and `end`
@@ -35,39 +37,45 @@ struct stream_calls {
     bool is_urgent;          /* likewise */
     bool is_early;           /* likewise */
     void (*message)(void *owner, struct stream *stream, struct slice bytes);
-    /* Exactly once, and last. `why` is "" for H2_OK. */
+    /* Reports the end of the stream, exactly once and after all messages. `why` is "" for H2_OK. */
     void (*end)(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
 };
-/* Takes `metadata`, which is as in struct h2_call. */
+/* Opens a gRPC stream on the channel. Takes ownership of `metadata`, whose format struct h2_call
+ * describes. */
 struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
                            struct buffer metadata);
 void stream_send(struct stream *s, struct slice bytes);
-/* False only while it has a TCP connection. */
+/* True if the stream's channel uses a UNIX socket, or is not connected. */
 bool stream_is_local(struct stream *s);
-int64_t stream_heard_ns(struct stream *s); /* of its channel */
+/* Returns when the stream's channel last heard from the server. */
+int64_t stream_heard_ns(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);
-/* N if the certificate is of member N of a Byzantine cell; else 0. Only once a message has come. */
+/* Returns N if the server's certificate is that of member N of a Byzantine cell, else 0. Call it
+ * only after a message has arrived. */
 uint32_t stream_member(const struct stream *s);
-/* In `end`: the cause beside `why`, or 0. */
+/* Returns the cause (cause.h) of the stream's failure, or 0. Call it in the `end` callback. */
 unsigned stream_cause(const struct stream *s);
-/* Likewise: the gRPC status from the server, or 0. */
+/* Returns the gRPC status that the server sent, or 0. Call it in the `end` callback. */
 int stream_status(const struct stream *s);
 enum route_reach stream_reach(struct stream *s);
-/* Of a stream that has ended: no server of the cell has acted on it. */
+/* True if it is certain that no server of the cell has acted on the stream, which must have
+ * ended. */
 bool stream_was_declined(struct stream *s);
-/* Whether its channel has ever been ready. */
+/* True if the stream's channel has ever received the server's HTTP/2 SETTINGS. */
 bool stream_has_server(struct stream *s);
-/* The reason for an owner that stops waiting now; a constant. */
+/* Returns a constant error message for an owner whose wait for the stream times out now. */
 const char *stream_overdue(struct stream *s);
-/* Cancels the stream unless it has ended, and gives it up. Accepts NULL. */
+/* Cancels the stream unless it has ended, and drops the owner's reference. Accepts NULL. */
 void stream_drop(struct stream *s);
 
 /* ---- reading an answer in the thread that waits for it, which saves a wake-up ---- */
 
-/* Call before sending the request. Returns the stream's channel, or NULL if it cannot be lent. */
+/* Lends the stream's channel to this thread, which then reads the answer with channel_await.
+ * Returns NULL if it cannot be lent. Call it before sending the request. */
 struct channel *stream_borrow(struct stream *s);
-/* Delivers messages until `done` is posted, but only for a few milliseconds, and returns the
- * channel. With a NULL `done` it only returns it. No lock may be held. */
+/* Delivers the messages of a borrowed channel until `done` is posted, for a few milliseconds at
+ * most, and gives the channel back to the poller. If `done` is NULL, it only gives it back. No lock
+ * may be held. */
 void channel_await(struct channel *c, sem_t *done);
 
 #endif

@@ -9,14 +9,17 @@
 
 #include <sys/types.h>
 
-/* Each returns -1 and sets errno on failure. */
+/* Opens a stream socket. Like all functions here that open, it returns -1 and sets errno on
+ * failure. */
 int descriptor_socket(int family);
 int descriptor_epoll(void);
-int descriptor_timer(void); /* on CLOCK_BOOTTIME */
+/* Opens a timerfd on CLOCK_BOOTTIME. */
+int descriptor_timer(void);
 int descriptor_event(void);
 int descriptor_pipe(int ends[2]);
-int descriptor_process(pid_t pid); /* a pidfd, which alone is blocking */
-/* Accepts -1. */
+/* Opens a pidfd for the process. Unlike the other descriptors, it is blocking. */
+int descriptor_process(pid_t pid);
+/* Closes a descriptor that one of these functions has opened. Accepts -1. */
 void descriptor_close(int fd);
 
 #endif

@@ -9,19 +9,21 @@
 
 struct dial;
 
-/* `address` and `lookup` (NULL unless it is a name) are borrowed. The owner calls dial_advance at
- * once, and whenever its timer fires. */
+/* Starts to connect to `address`. It and `lookup`, which is NULL unless the address is a name, are
+ * borrowed. The owner calls dial_advance at once, and whenever its timer fires. */
 struct dial *dial_new(struct poller *poller, struct timer *timer, const struct endpoint *address,
                       struct lookup *lookup);
-/* Returns NULL, or why it has failed. *ret_fd is the connected socket, which the caller takes, or
- * -1 if there is none yet. */
+/* Starts the connection attempts that are due. Returns why connecting has failed, or NULL. *ret_fd
+ * is the connected socket, which the caller then owns, or -1 if there is none yet. */
 const char *dial_advance(struct dial *d, int *ret_fd);
-unsigned dial_cause(const struct dial *d); /* of that failure */
-/* The reason for a caller that stops waiting now. */
+/* Returns CAUSE_NO_ANSWER if the failure of dial_advance was a timeout, else 0. */
+unsigned dial_cause(const struct dial *d);
+/* Returns the error message for a timeout now, which says whether it was resolving or
+ * connecting. */
 const char *dial_overdue(const struct dial *d);
 /* Accepts NULL. */
 void dial_free(struct dial *d);
-/* Whether a connection to it would use its UNIX socket. Does not block. */
+/* True if a connection to `address` would use its UNIX socket. Does not block. */
 bool dial_finds_local(const struct endpoint *address);
 
 #endif

@@ -23,34 +23,36 @@ enum h2_outcome {
 };
 
 struct h2_call {
-    /* Set by the caller, the rest zeroed. */
+    /* The caller sets the fields up to is_urgent, and zeroes the rest. */
     const char *method;     /* a constant */
     struct buffer metadata; /* taken; keys and values in turn, each with its NUL */
     /* Queued messages are concatenated up to this size until they begin to leave, which merges
      * protobuf messages. 0: a unary call, whose side ends after one message. */
     size_t joined_bytes_max;
-    /* As the first call, it leaves before the server's SETTINGS arrive. It must be repeatable,
-     * because callers assume that nothing has reached a server that has sent no SETTINGS. */
+    /* If it is the first call, it is sent before the server's SETTINGS arrive. It must be
+     * repeatable, because callers assume that nothing has reached a server that has sent no
+     * SETTINGS. */
     bool is_early;
     bool is_urgent; /* it carries KeepAlives, so it never waits for H2_BEGUN_BYTES_MAX */
 
     int32_t id;            /* 0 until it has a stream */
-    struct list waits;     /* in h2.waiting until then; later in h2.held, or alone */
-    struct avl_node by_id; /* in h2.open, from then */
+    struct list waits;     /* in h2.waiting while id is 0; later in h2.held, or in no list */
+    struct avl_node by_id; /* in h2.open, once it has a stream */
     struct list queue;     /* of messages; bounded by what the session keeps outstanding */
-    size_t sent_bytes;     /* of the first one */
+    size_t sent_bytes;     /* of the first message in `queue` */
     size_t begun_bytes;    /* its part of h2.begun_bytes */
     bool deferred;         /* nghttp2 found the queue empty */
     bool widened;          /* its window was raised for a large message */
-    unsigned cause;        /* once the server has ended it */
-    int status;            /* gRPC's, likewise */
+    unsigned cause;        /* set once the server has ended the call (cause.h) */
+    int status;            /* the gRPC status, set together with `cause` */
     struct response response;
 };
 
-/* They must not call functions of this file. */
+/* These callbacks must not call functions of this file. */
 struct h2_events {
     void (*message)(struct h2_call *call, struct buffer bytes); /* takes the bytes */
-    /* Exactly once per call, which is not touched afterwards. `why` is "" for H2_OK. */
+    /* Reports the end of a call, exactly once; the call is not touched afterwards. `why` is "" for
+     * H2_OK. */
     void (*end)(struct h2_call *call, enum h2_outcome outcome, const char *why);
 };
 
@@ -60,9 +62,9 @@ struct h2 {
     const struct h2_events *events;
     struct list waiting;  /* of struct h2_call */
     struct avl open;      /* of struct h2_call */
-    uint32_t calls_count; /* in both */
+    uint32_t calls_count; /* in `waiting` and `open` together */
     struct list held;     /* of open calls that wait for H2_BEGUN_BYTES_MAX */
-    size_t begun_bytes;   /* the sizes of the messages whose turn has come */
+    size_t begun_bytes;   /* the total size of the messages that may be sent now */
     bool heard;           /* a byte has arrived */
     bool ready;           /* the server's SETTINGS have arrived */
     bool draining;        /* no new call can begin */
@@ -70,7 +72,7 @@ struct h2 {
 };
 
 void h2_init(struct h2 *h, const char *authority, const struct h2_events *events);
-/* Ends the remaining calls with this reason. */
+/* Ends the remaining calls with the reason `why`, and frees the HTTP/2 session. */
 void h2_release(struct h2 *h, const char *why);
 
 void h2_begin(struct h2 *h, struct h2_call *call);
@@ -80,12 +82,14 @@ void h2_cancel(struct h2 *h, struct h2_call *call);
 void h2_ping(struct h2 *h);
 
 void h2_input(struct h2 *h, struct slice bytes);
-/* Appends whole frames until there are no more, or `out` has at least `enough_bytes`. */
+/* Appends whole outgoing frames to `out` until there are no more, or it has at least
+ * `enough_bytes`. */
 void h2_output(struct h2 *h, struct buffer *out, size_t enough_bytes);
-/* NULL, or why the connection is over. To be asked after each input and output. */
+/* Returns why the connection has ended, or NULL. Call it after each h2_input and h2_output. */
 const char *h2_failure(const struct h2 *h);
 bool h2_has_calls(const struct h2 *h);
-/* So many may have a stream at a time; further ones wait. Valid once `ready`. */
+/* Returns the server's limit on concurrent streams; further calls wait. It is valid once h->ready
+ * is set. */
 uint32_t h2_calls_max(const struct h2 *h);
 
 #endif

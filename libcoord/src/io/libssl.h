@@ -37,17 +37,18 @@ extern struct libssl {
     LIBSSL_FUNCTIONS(SYMBOL_POINTER)
 } libssl;
 
-/* Fills `libssl`, once. Returns NULL, or why it failed. */
+/* Loads OpenSSL and fills `libssl`, on the first call. Returns NULL, or why that failed. */
 const char *libssl_load(void);
 
-/* These enclose every use of `libssl`, and do not nest. fork() waits for the threads in between, so
- * a child inherits none of OpenSSL's locks as held. Both empty the thread's error queue. */
+/* Begins a use of `libssl`, which libssl_leave ends. Every use needs the pair, and pairs do not
+ * nest. fork() waits for the threads in between, so a child inherits none of OpenSSL's locks as
+ * held. Both empty the thread's error queue. */
 void libssl_enter(void);
 void libssl_leave(void);
 
-/* For a caller inside libssl_enter. If true, OpenSSL may have freed its global state: nothing may
- * be created or freed. Established connections have their ciphers and go on, so that the
- * application's exit handlers can close sessions. */
+/* True if the process is exiting; call it after libssl_enter. OpenSSL may then have freed its
+ * global state, so nothing may be created or freed. Established connections have their ciphers and
+ * go on, so that the application's exit handlers can close sessions. */
 bool libssl_is_exiting(void);
 #define LIBSSL_EXITING "no new TLS connection: the process is exiting"
 

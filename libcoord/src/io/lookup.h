@@ -21,7 +21,7 @@ struct lookup_listener {
     struct timer *timer; /* borrowed; fired whenever a lookup ends */
 };
 
-/* Of "host:port". */
+/* Creates a resolver for `endpoint`, which is "host:port". It starts no lookup yet. */
 struct lookup *lookup_new(const char *endpoint);
 /* Accepts NULL. */
 void lookup_free(struct lookup *l);
@@ -31,9 +31,9 @@ void lookup_refresh(struct lookup *l);
  * come last, in the order of their failures: they may be different servers. */
 bool lookup_read(struct lookup *l, struct lookup_result *ret);
 void lookup_note_attempt(struct lookup *l, const struct socket_address *a, bool connected);
-/* The address of the latest connection has failed after all. Accepts NULL. */
+/* Marks the address of the latest connection as failed, so that it is tried last. Accepts NULL. */
 void lookup_pass_over(struct lookup *l);
-/* Whether some addresses have failed and another has not. Accepts NULL. */
+/* True if some addresses have failed and another has not. Accepts NULL. */
 bool lookup_has_alternative(struct lookup *l);
 void lookup_listen(struct lookup *l, struct lookup_listener *listener);
 void lookup_unlisten(struct lookup *l, struct lookup_listener *listener);

@@ -42,7 +42,7 @@ struct poller {
     pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
     atomic_bool asleep;          /* the polling thread is in epoll_wait, with nothing to do */
 
-    /* Of the polling thread. */
+    /* These fields belong to the polling thread. */
     struct list running; /* of struct task: they precede the next event */
     bool posted_due;     /* once per event, so that tasks cannot starve the sockets */
     bool timers_due;
@@ -51,46 +51,50 @@ struct poller {
     uint8_t *scratch; /* owned; POLLER_READ_BYTES for use within one step */
 };
 
-/* Returns 0 or an errno value. Either way poller_release follows. */
+/* Creates the epoll set with its wake-up and timer descriptors. Returns 0 or an errno value; call
+ * poller_release in either case. */
 int poller_init(struct poller *p);
 void poller_release(struct poller *p);
 
 /* ---- for any thread ---- */
 
-/* Runs the task once. It must not be queued already. */
+/* Queues the task for the polling thread to run once. It must not be queued already. */
 void poller_post(struct poller *p, struct task *task);
-/* The same for a task that causes much later work. Each poll runs one, so that what is begun also
- * ends. */
+/* Queues a task that causes much later work. Each poll runs only one of these, so that work in
+ * progress can finish. */
 void poller_post_paced(struct poller *p, struct task *task);
-/* As poller_post, async-signal-safe. The task runs at the latest in poller_release. */
+/* Queues the task as poller_post does, but is async-signal-safe. The task runs at the latest in
+ * poller_release. */
 void poller_post_from_signal(struct poller *p, struct task *task);
-/* Ends the present or the next wait. */
+/* Wakes the polling thread from its current or next wait. */
 void poller_wake(struct poller *p);
 void poller_modify(struct poller *p, struct source *source, uint32_t events);
-/* Whether this thread polls `p`, or did when its present callback began. */
+/* True if this thread polls `p`, or did when its current callback began. */
 bool poller_is_current(const struct poller *p);
 
-/* If the polling thread sleeps, keeps it from going on until poller_leave. Meanwhile this thread
- * may use `scratch` and poller_defer. It must not remove a source. No lock may be held. */
+/* Returns true if the polling thread sleeps, and then keeps it from going on until poller_leave.
+ * Meanwhile this thread may use `scratch` and poller_defer, but must not remove a source. No lock
+ * may be held. */
 bool poller_enter(struct poller *p);
-/* Runs the deferred tasks first. Once the polling thread is woken, leaves the rest to it and
- * returns false: it runs the callbacks of one message before the next, so that events do not pile
- * up. */
+/* Runs the deferred tasks, and lets the polling thread go on. If that thread was woken, leaves the
+ * rest to it and returns false. It runs the callbacks of one message before the next, so that
+ * events do not pile up. */
 bool poller_leave(struct poller *p);
 
 /* ---- for the polling thread ---- */
 
-/* Returns the previous one. Accepts NULL. */
+/* Records that this thread polls `p`, which may be NULL. Returns the thread's previous poller. */
 struct poller *poller_set_current(struct poller *p);
 void poller_poll(struct poller *p, bool wait);
 bool poller_step(struct poller *p);
-/* Before somebody else waits for `fd`: it will be readable whenever there is work. */
+/* Ensures that p->fd is readable whenever there is work. Call it before another event loop waits
+ * for it. */
 void poller_rest(struct poller *p);
-/* Runs the task before any that is posted. */
+/* Queues the task to run ahead of those that wait in p->posted. */
 void poller_defer(struct poller *p, struct task *task);
-/* Returns 0 or an errno value. */
+/* Adds the source to the epoll set. Returns 0 or an errno value. */
 int poller_add(struct poller *p, struct source *source, uint32_t events);
-/* The source gets no further event, and may be freed. */
+/* Removes the source from the epoll set. It gets no further event, and may be freed. */
 void poller_remove(struct poller *p, struct source *source);
 
 #endif

@@ -15,13 +15,13 @@ enum {
     STATUS_UNAUTHENTICATED = 16
 };
 
-/* Begins zeroed. */
+/* The state of the parser. A zeroed struct is ready for use. */
 struct response {
     int http_status, grpc_status;
     bool is_grpc, has_status;
     char *text; /* owned; the decoded grpc-message, or NULL */
     uint8_t prefix[MESSAGE_PREFIX_BYTES];
-    uint8_t prefix_bytes;  /* that have arrived */
+    uint8_t prefix_bytes;  /* bytes of `prefix` that have arrived */
     uint32_t length;       /* of the message, once its prefix is complete */
     struct buffer message; /* grows with the bytes that arrive, not with the announced length */
 };
@@ -29,11 +29,12 @@ void response_release(struct response *r);
 void response_header(struct response *r, struct slice name, struct slice value);
 /* Consumes *data up to the end of one message. Returns false, and why, if the call must end. */
 bool response_data(struct response *r, struct slice *data, char why[DETAIL_BYTES]);
-/* Hands over the message if it is complete. */
+/* Moves the message to *ret and returns true, if the message is complete. */
 bool response_take(struct response *r, struct buffer *ret);
-/* The server has ended the stream. Returns false, and why, unless the call succeeded. */
+/* Returns true if the call succeeded, and else writes the reason to `why`. Call it when the server
+ * has ended the stream. */
 bool response_end(const struct response *r, char why[DETAIL_BYTES]);
-/* Then: the cause of its failure, or 0. */
+/* Returns the cause (cause.h) of the call's failure, or 0. Call it after response_end. */
 unsigned response_cause(const struct response *r);
 
 #endif

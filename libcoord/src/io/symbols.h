@@ -14,7 +14,8 @@
 #define SYMBOL_POINTER(name) __typeof__(name) *(name);
 #define SYMBOL_NAME(name)    #name "\0"
 
-/* The library stays loaded. On failure dlerror has the reason. */
+/* Loads the library for good, and fills `table` with the addresses of `names`. Returns false on
+ * failure; dlerror then has the reason. */
 static inline bool symbols_load(const char *soname, const char *names, void *table)
 {
     void *library = dlopen(soname, RTLD_NOW | RTLD_LOCAL);

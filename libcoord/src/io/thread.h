@@ -10,11 +10,12 @@
  * last and releases them first, so other handlers may call it, or wait for a thread that does. */
 #define AT_LOAD __attribute__((constructor(101)))
 
-/* Returns 0 or an errno value. The thread leaves signals to the application's threads. */
+/* Starts a thread that blocks all signals except faults, so that the application's threads get
+ * them. Returns 0 or an errno value. */
 int thread_spawn(pthread_t *ret, void *(*run)(void *), void *argument);
-/* For cond_wait_until. */
+/* Initializes a condition variable on CLOCK_MONOTONIC, as cond_wait_until needs. */
 void cond_init(pthread_cond_t *cond);
-/* `until_ns` is on CLOCK_MONOTONIC. Returns false if it has passed. */
+/* Waits on `cond` at most until `until_ns` on CLOCK_MONOTONIC. Returns false on a timeout. */
 bool cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t until_ns);
 
 #endif

@@ -12,21 +12,24 @@
 #include "libcoord/base/avl.h"
 #include "libcoord/base/units.h"
 
-int64_t now_ns(void);       /* the lease clock */
-int64_t monotonic_ns(void); /* CLOCK_MONOTONIC: for timed waits */
+/* Returns the time of the lease clock. */
+int64_t now_ns(void);
+/* Returns the time of CLOCK_MONOTONIC, for timed waits. */
+int64_t monotonic_ns(void);
 
 struct timers {
     pthread_mutex_t mutex;
     int fd;             /* a timerfd; borrowed from the poller */
     struct avl by_time; /* of struct timer */
     struct avl urgent;  /* the same, for the urgent ones */
-    bool postponed;     /* of the polling thread */
-    int64_t late_ns;    /* of the polling thread: the longest delay of a timer; it resets this */
-    bool firing;        /* `fd` will be set afterwards */
+    bool postponed;     /* set by timers_postpone; polling thread only */
+    int64_t late_ns;    /* the longest delay of a timer; the polling thread owns and resets it */
+    bool firing;        /* timers_fire is running, and will set `fd` afterwards */
 };
 /* Fires a bounded number of due timers; `fd` becomes readable again if more are due. */
 void timers_fire(struct timers *all);
-/* For `fire`: the timers that are not urgent wait for the next timers_fire. */
+/* Makes the timers that are not urgent wait for the next timers_fire. Call it from a `fire`
+ * callback. */
 void timers_postpone(struct timers *all);
 
 struct timer {
@@ -36,15 +39,15 @@ struct timer {
     atomic_int_least64_t at_ns; /* NEVER_NS: not set; changed under timers.mutex */
     void (*fire)(struct timer *t);
     atomic_uint *references;
-    int64_t late_ns; /* for `fire`: its delay */
+    int64_t late_ns; /* how late it fired, for `fire` to read */
     bool urgent;     /* when due, it fires even before earlier ones; constant from its first use */
 };
-/* `references` is incremented for each call of `fire`. It may be NULL if only the polling thread
- * ends the timer's owner. */
+/* Initializes a timer that is not set. `references` is incremented for each call of `fire`. It may
+ * be NULL if only the polling thread frees the timer's owner. */
 void timer_init(struct timer *t, struct timers *all, void (*fire)(struct timer *t),
                 atomic_uint *references);
-/* Fires not later than at_ns; 0 means now. An earlier time stays, which costs one comparison, so
- * `fire` must expect to be early and set the timer again. */
+/* Sets the timer to fire no later than at_ns; 0 means now. An earlier setting stays, which costs
+ * one comparison, so `fire` must expect to be early and set the timer again. */
 void timer_set(struct timer *t, int64_t at_ns);
 void timer_cancel(struct timer *t);
 

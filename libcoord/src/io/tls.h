@@ -13,22 +13,24 @@ struct tls {
     struct bio_st *in, *out;         /* owned by `ssl` */
     const struct tls_folder *folder; /* borrowed */
     char *server_name;               /* owned */
-    struct buffer sealed;            /* for the owner to send and remove */
+    struct buffer sealed;            /* encrypted output, which the owner sends and removes */
     bool established;                /* the handshake is over */
-    uint32_t member;            /* then: N if the server is member N of a Byzantine cell; else 0 */
+    uint32_t member;            /* once established: N for member N of a Byzantine cell; else 0 */
     bool rejected;              /* it failed, and another attempt would fail in the same way */
     char failure[DETAIL_BYTES]; /* "" while it works */
-    unsigned cause;             /* beside `failure` */
+    unsigned cause;             /* the cause (cause.h) that goes with `failure` */
 };
 
-/* Begins the handshake. `folder` is borrowed; `endpoint` is the address that was dialled. */
+/* Creates a TLS connection, and begins its handshake. `folder` is borrowed; `endpoint` is the
+ * address that was dialled. */
 struct tls *tls_new(struct tls_folder *folder, const char *endpoint);
 /* Accepts NULL. */
 void tls_free(struct tls *t);
-/* Replaces `length` received bytes by plain text, and returns its length. The input may complete an
- * earlier record, so `data` must have room for TLS_RECORD_BYTES_MAX more. */
+/* Decrypts `length` received bytes in place, and returns the length of the plain text. The input
+ * may complete an earlier record, so `data` must have room for TLS_RECORD_BYTES_MAX more. */
 size_t tls_decrypt(struct tls *t, uint8_t *data, size_t length);
-/* Takes all bytes. The connection must be established. */
+/* Encrypts all of `bytes`, and appends the result to t->sealed. The connection must be
+ * established. */
 void tls_encrypt(struct tls *t, struct slice bytes);
 
 #endif

@@ -15,16 +15,17 @@
 
 struct tls_folder;
 
-/* Applies tls_dir, server_name and their environment variables. *ret is NULL for a client without
- * TLS. An error has a detail. */
+/* Loads the client's TLS files, by the options tls_dir and server_name or their environment
+ * variables. *ret is NULL for a client without TLS. A failure sets the error detail. */
 coord_error tls_folder_open(const coord_client_options *options, struct tls_folder **ret);
 /* Accepts NULL. */
 void tls_folder_free(struct tls_folder *f);
 
-/* These two are constant, so any thread may ask. */
+/* Returns the folder's path. It and the server name are constant, so any thread may ask for
+ * them. */
 const char *tls_folder_path(const struct tls_folder *f); /* absolute */
 const char *tls_folder_server_name(const struct tls_folder *f);
-/* A new SSL with the current files, or NULL. The caller is inside libssl_enter. */
+/* Returns a new SSL object that uses the current files, or NULL. Call it after libssl_enter. */
 struct ssl_st *tls_folder_connect(struct tls_folder *f);
 /* The current pins.pem; `data` is NULL if there is none. */
 struct slice tls_folder_pins(const struct tls_folder *f);

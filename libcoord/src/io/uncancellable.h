@@ -17,8 +17,8 @@ static inline void cancellation_restore(const int *before)
     (void)pthread_setcancelstate(*before, NULL);
 }
 
-/* Holds until the end of the block. It must cover every cancellation point (pthreads(7)) that an
- * application thread can reach. */
+/* Disables thread cancellation until the end of the block. It must cover every cancellation point
+ * (pthreads(7)) that an application thread can reach. */
 #define UNCANCELLABLE                                                               \
     __attribute__((cleanup(cancellation_restore), unused)) const int cancel_state = \
         cancellation_disable()

@@ -5,18 +5,21 @@
 
 #include "libcoord/src/inner.h"
 
-/* Another server named this address as the leader's; "" if it knows no leader. */
+/* Records the leader's address as another server has named it; "" if that server knows no
+ * leader. */
 void unreached_note_leader(struct coord_client *client, const char *address);
-/* A call or stream to this server failed. */
+/* Records that a call or stream to this server failed, and why. */
 void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
-/* The same, for a certificate or its absence. This reason is reported before others. */
+/* Records that a call failed because of a certificate or its absence. Error messages prefer this
+ * reason to ordinary failures. */
 void unreached_note_refusal(struct conn *c, const char *why);
-/* Writes the last such refusal, or else the last one by a limit on connections. Returns false if
- * neither is recent. */
+/* Writes the last refusal because of a certificate to `ret`, or else the last one by a limit on
+ * connections. Returns false if neither is recent. */
 bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES]);
-/* The server answered from an earlier epoch, as only one of 0.1.0 does. Also returns the reason. */
+/* Records as a failure that the server answered from an earlier epoch, as only one of 0.1.0 does.
+ * Writes the reason to `ret`. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
-/* Whether a recent failure of this server is known. */
+/* True if a recent failure of this server is known. */
 bool unreached_has_failure(const struct conn *c);
 /* Writes why this server failed last, and returns the cause. Accepts NULL. */
 unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);

@@ -15,29 +15,35 @@ struct wire {
     bool full;         /* the last write was short: `ready` is also called when there is room */
     bool lent;         /* `ready` is not called for input */
     bool has_borrower; /* until wire_return, also after a recall */
-    unsigned cause;    /* beside the failure of wire_read, unless `tls` has failed */
+    unsigned cause;    /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
 };
 
-/* Takes the socket and `tls`. Returns 0 or an errno value; either way wire_close follows. */
+/* Adds a connected socket to the poller, and takes ownership of it and of `tls`. Returns 0 or an
+ * errno value; call wire_close in either case. */
 int wire_open(struct wire *w, struct poller *poller, int fd, struct tls *tls,
               void (*ready)(struct source *source, uint32_t events));
-/* To be called from each `ready`. Returns NULL, or why the stream has ended, which is valid until
- * wire_release. Either way it may set *ret to bytes that are valid during this step of the poller.
- */
+/* Reads from the socket; call it from each `ready`. Returns NULL, or why the stream has ended,
+ * which is valid until wire_release. Either way it may set *ret to bytes that are valid during this
+ * step of the poller. */
 const char *wire_read(struct wire *w, uint32_t events, struct slice *ret);
-/* Returns how many bytes were taken. A failure shows in wire_read, after the peer's last bytes. */
+/* Writes without blocking, and returns how many bytes were taken. wire_read reports a failure,
+ * after the peer's last bytes. */
 size_t wire_write(struct wire *w, struct slice bytes);
-/* While a plain wire is lent, another thread waits for its input. wire_return follows. */
+/* Stops polling a plain wire for input, so that another thread can wait for it. That thread must
+ * call wire_return. */
 void wire_lend(struct wire *w);
-/* For the borrower, without a lock: waits a few milliseconds, and returns whether input came. */
+/* Waits a few milliseconds for input, and returns true if there is some. The borrower calls it
+ * without a lock. */
 bool wire_await(const struct wire *w);
-/* Ends a loan before the borrower is back. Accepts a wire that is closed or not lent. */
+/* Resumes polling a lent wire for input before the borrower has returned it. Accepts a wire that is
+ * closed or not lent. */
 void wire_recall(struct wire *w);
 void wire_return(struct wire *w);
-/* Accepts one that is not open. A borrower keeps the descriptor until wire_return, so that it
- * never waits on a number that the application has reused. */
+/* Removes the wire from the poller and closes its socket, if it is open. A borrower keeps the
+ * descriptor until wire_return, so that it never waits on a number that the application has
+ * reused. */
 void wire_close(struct wire *w);
-/* After wire_close. */
+/* Frees the wire's TLS state. Call it after wire_close. */
 void wire_release(struct wire *w);
 
 #endif
