@@ -48,7 +48,7 @@ void once_serve(struct exchange *x)
 {
     struct step *s = check_malloc(sizeof(*s));
     *s = (struct step){.call = {.start = start, .done = done}, .x = x};
-    s->call.kind = x->request.operation == OP_ONCE_CHECK ? CALL_READ : CALL_WRITE;
+    s->call.kind = CALL_WRITE; /* the check also writes, to test the right to record */
     gateway.calls_count++;
     calls_submit(&s->call);
 }

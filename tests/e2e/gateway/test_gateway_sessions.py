@@ -9,6 +9,7 @@ import select
 import signal
 import time
 import unittest
+import urllib.parse
 from unittest import mock
 
 from support import cell, gateways, secure
@@ -147,6 +148,16 @@ class Writes(Scene):
                 self.assertEqual(select.select([write.link.sock for write in writes], [], [], 0)[0], [])
             for write in writes:
                 write.wait().expect(200)
+
+    def test_a_read_does_not_wait_for_the_check_of_a_scheduled_job(self):
+        g = self.gateway("--deadline", "20s")
+        job = {"sequencer": g.hold("/job")["sequencer"], "called_ms": int(time.time() * 1000), "period_ms": 60000}
+        with self.hanging_disk():
+            check = g.send("POST", "/v1/once/check?" + urllib.parse.urlencode(job))
+            for _ in range(10):  # the check reads first, so only a later read follows its write
+                g.ask("GET", "/v1/nodes/job").expect(200)
+            self.assertEqual(select.select([check.link.sock], [], [], 0)[0], [])
+        self.assertTrue(check.wait().expect(200)["due"])
 
     def test_many_writers_share_few_commits(self):
         def applied():
