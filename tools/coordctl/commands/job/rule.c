@@ -17,7 +17,7 @@ const char *job_find_ticks(struct job_call *call, const struct cron *schedule, c
         call->tick_ms = current_ms;
     else if (call->tick_ms > current_ms ||
              cron_last_ms(schedule, zone, call->tick_ms) != call->tick_ms)
-        return "the time of --once-for is no past tick of this schedule";
+        return "--once-for, in UTC unless it has an offset, is no past tick of this schedule";
     call->next_ms = cron_next_ms(schedule, zone, call->tick_ms);
     return call->tick_ms == 0 || call->next_ms == 0 ? "that time never comes in this time zone"
                                                     : NULL;
