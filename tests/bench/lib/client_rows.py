@@ -92,7 +92,10 @@ def _cell(kind: type[services.Coord], options: argparse.Namespace, top: str) -> 
     with _running(kind(OURS if options.plain else OURS_TLS, options, f"{top}/cell", options.generator)) as own:
         found = {"COORD_ENDPOINTS": own.endpoints, "COORD_TLS": own.user, "PYTHONPATH": f"{options.bin}/../python"}
         command = f"{options.bin}/coordctl", "gateway", "--listen", f"{services.HOST}:0", "--no-token"
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=os.environ | found) as gateway:
+        # The kernel shares the CPUs among Unix sessions, so the gateway gets its own, as each server does.
+        with subprocess.Popen(
+            command, stdout=subprocess.PIPE, text=True, env=os.environ | found, start_new_session=True
+        ) as gateway:
             try:
                 yield found | {"COORD_GATEWAY": gateway.stdout.readline().strip()}
             finally:
