@@ -10,7 +10,7 @@ import shutil
 import tempfile
 import unittest
 
-from support import cell, clients, gateways, jute, manual, registries, relays
+from support import c_guide, cell, clients, gateways, jute, manual, registries, relays
 
 GLIBC = "sysroot_linux-" + platform.machine().replace("x86_64", "64") + "=2.34"
 NOBODY = 65534
@@ -66,6 +66,35 @@ class Archive(unittest.TestCase):
             terms, = re.findall(rf"(?m)^{re.escape(library.name)}: (\S+);", (folder / "licenses/SOURCES").read_text())
             self.assertRegex((folder / "licenses" / terms).read_text(), "(?i)copyright")
 
+    def test_it_has_the_units_the_alert_rules_and_the_dashboard(self):
+        folder = self.unpack()
+        self.assertEqual({path.stem for path in folder.glob("lib/systemd/system/*.service")},
+                         {"coordd", "coord-elect@", "coord-gateway@", "coord-zookeeper"})
+        self.assertEqual({path.name for path in folder.glob("share/coord/*")}, {"alerts.yml", "dashboard.json"})
+
+    def test_the_c_library_brings_no_other_library_into_a_program(self):
+        def exported(path):
+            return clients.succeed("nm", "--dynamic", "--defined-only", "--just-symbols", path)
+        library = self.unpack() / "lib/libcoord.so"
+        self.assertEqual(exported(library), exported(f"{cell.BIN}/../lib/libcoord.so"))
+        self.assertEqual(re.findall(r"(?:NEEDED|RPATH|RUNPATH) +(?!ld-)(\S+)", clients.succeed("objdump", "-p", library)), ["libc.so.6"])
+        self.assertEqual({path.name.split(".")[0] for path in library.parent.glob("lib*")}, {"libcoord"})
+
+    def check_the_c_guide(self, address):
+        project, settings = self.home / "first", {"COORD_TLS": str(self.home / "prod/admin"), "COORD_ENDPOINTS": address}
+        c_guide.write_project(project, address)
+        clients.succeed("cmake", "-G", "Ninja", "-B", "built", f"-DCMAKE_PREFIX_PATH={self.home}/coord", cwd=project)
+        clients.succeed("cmake", "--build", "built", cwd=project)
+        link = self.documented("Link with the archive", "use/library.md")
+        clients.succeed("sh", "-ec", link, cwd=project, HOME=str(self.home))
+        for program in "first", "built/first":
+            self.assertIn("working under", clients.succeed(project / program, **settings))
+
+        shutil.copy(f"{cell.E2E}/support/witnessed.c", project / "first.c")
+        clients.succeed("sh", "-ec", link, cwd=project, HOME=str(self.home))
+        clients.succeed("sh", "-ec", "echo exit | PATH=/nonexistent ./first /witnessed", cwd=project, **settings)
+        self.sh("coordctl lock --wait 20s /witnessed -- true")
+
     def test_three_servers_with_tls_serve_a_lock_the_gateway_and_the_relay(self):
         self.unpack()
         port = cell.free_ports(8)
@@ -80,6 +109,7 @@ class Archive(unittest.TestCase):
         self.sh(f"coordctl --endpoints {addresses[0]} --tls-dir prod/member-1 found --no-wait --deadline 2m")
         self.sh("coordctl --tls-dir prod/member-1 acl set / admin=admin; mkdir links; ln -s ~/coord/coordctl links")
         self.assertEqual(self.sh("links/coordctl lock /jobs/report -- echo alone"), "alone\n")
+        self.check_the_c_guide(addresses[0])
 
         self.start(f"coordctl gateway --listen {addresses[6]} --no-token").line()
         gateway = gateways.Client(port + 6)

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Plays the operators' pages on six fresh machines with systemd, which get Coord only from the archive."""
+
+import os
+import shutil
+import unittest
+
+from support import cell, containers, manual
+from support.containers import Container, must
+
+HOSTS = "abcde"
+CLIENT = "export COORD_TLS=/srv/prod/admin COORD_ENDPOINTS=" + ",".join(f"{host}.example:7400" for host in HOSTS)
+
+
+def commands(page, heading):
+    """The test copies the files itself, and the archive replaces the packages."""
+    steps = manual.steps_by_heading(page)[heading]
+    return "\n".join(step.command for step in steps if "scp" not in step.command and "apt-get" not in step.command)
+
+
+@cell.full_only
+@unittest.skipUnless(os.geteuid() == 0 and containers.own_cgroup(), "needs root and a writable cgroup2")
+class ArchiveUnderSystemd(manual.Page):
+    PAGE = "operate/packages.md"
+
+    def test_the_pages_for_operators_hold(self):
+        root = self.folder / "root"
+        containers.bootstrap(root)
+        must([f"{cell.ROOT}/tools/archive/build", "--build", os.path.dirname(cell.BIN), root / "srv"])
+        names = "".join(f"10.0.0.{number} {host}.example\n" for number, host in enumerate(HOSTS, 1))
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n" + names)
+        self.admin = self.enterContext(Container(root, 6))
+        self.servers = [self.enterContext(Container(root, number, self.admin)) for number in range(1, 6)]
+        for part in self.set_up_the_cell, self.start_services, self.upgrade, self.restore, self.recover:
+            print(part.__name__, flush=True)
+            part()
+
+    def client(self, script):
+        return self.admin.run(f"{CLIENT}\n{script}")
+
+    def set_up_the_cell(self):
+        for machine in self.admin, *self.servers:
+            machine.run(self.documented("Install the archive", "sh"))
+        self.admin.run(commands("operate/setup.md", "On five machines"))
+        for number, server in enumerate(self.servers, 1):
+            shutil.copytree(self.admin.path(f"/srv/prod/member-{number}"), server.path(f"/srv/member-{number}"))
+            server.run("HOME=/srv\n" + commands("operate/setup.md", "Start each server"))
+        self.admin.run(commands("operate/setup.md", "Found the cell"))
+        self.client(
+            "coordctl ready --deadline 1m; test -s /usr/share/coord/alerts.yml -a -s /usr/share/coord/dashboard.json"
+        )
+        cell.until(lambda: any(self.servers[0].path("/var/backups/coord").iterdir()), 60, "a scheduled backup")
+
+    def start_services(self):
+        self.admin.path("/usr/local/bin/report").write_text("#!/bin/sh\necho $$ >>/srv/reports\nexec sleep infinity\n")
+        self.admin.path("/usr/local/bin/report").chmod(0o755)
+        script = manual.blocks("use/services.md")[0].text
+        self.admin.run(script.replace("a:7400,b:7400,c:7400", "a.example:7400\nCOORD_TLS=/srv/prod/admin"))
+        cell.until(self.admin.path("/srv/reports").exists, 30, "the elected service runs")
+        self.client(
+            """coord-zookeeper init /zk
+            cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls; chown -R coord-zookeeper /etc/coord/zookeeper-tls
+            sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/" /etc/coord/zookeeper.conf
+            systemctl start coord-zookeeper
+            systemd-analyze verify --man=no coord-gateway@shop.service"""
+        )
+
+    def upgrade(self):
+        """To the same programs under another name. The page's loop runs outside, with stand-ins that enter the machines."""
+        name = "coord-99.0.0-linux-any"
+        self.admin.run(f"cp -a /opt/coord-* {name}; rm coord-*.tar.gz; tar -I 'gzip -1' -cf {name}.tar.gz {name}")
+        for file in f"{name}.tar.gz", "install-archive":
+            shutil.copy(self.admin.path(f"/srv/{file}"), self.folder)
+        for host, machine in zip([*HOSTS, "admin"], [*self.servers, self.admin]):
+            self.program(
+                f"{host}.example", f'exec nsenter -t {machine.pid} -a env -i -C /srv PATH=/usr/sbin:/usr/bin sh -c "$*"'
+            )
+        self.program("ssh", 'exec "$@"')
+        self.program("scp", 'tar -c "$1" "$2" | "${3%:}" tar -x')
+        self.program("coordctl", f'exec admin.example "{CLIENT}; coordctl $*"')
+        self.program("sh", 'exec admin.example sh "$@"')
+        self.follow("Upgrade an installed archive")
+        for server in self.servers:
+            self.assertEqual(
+                server.run("readlink /proc/$(systemctl show -P MainPID coordd)/exe"), f"/opt/{name}/coordd\n"
+            )
+        (service,) = self.admin.path("/srv/reports").read_text().split()
+        self.admin.run(f"kill -0 {service}; systemctl stop coord-elect@report coord-zookeeper")
+
+    def lose_disks(self, servers):
+        for script in "systemctl stop coordd; rm -r /var/lib/coord", "systemctl start coordd":
+            for server in servers:
+                server.run(script)
+
+    def has_its_data(self):
+        self.assertEqual(self.client("coordctl get --deadline 110s /app/mode").strip(), "fast")
+        self.client("coordctl ready --deadline 1m")
+
+    def restore(self):
+        self.client(commands("operate/backup.md", "Make a backup"))
+        shutil.copy(self.admin.path("/srv/prod.backup"), self.servers[0].path("/srv"))
+        self.lose_disks(self.servers)
+        self.servers[0].run(commands("operate/backup.md", "Restore a seat"))
+        self.has_its_data()
+
+    def recover(self):
+        self.lose_disks(self.servers[1:])
+        self.servers[0].run(commands("operate/backup.md", "Recover a seat"))
+        self.has_its_data()
+
+
+if __name__ == "__main__":
+    cell.main()
