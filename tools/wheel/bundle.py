@@ -46,13 +46,31 @@ def copy_licences(carried: Iterable[pathlib.Path], contains: Iterable[str], fold
         (folder / name).write_bytes(text)
 
 
+def with_dependencies(binaries: Iterable[pathlib.Path], loads: Iterable[str]) -> dict[str, pathlib.Path]:
+    """All libraries but glibc that the binaries link or load."""
+    loaded = installed(loads)
+    return loaded | libraries.needed_by([*binaries, *loaded.values()])
+
+
+def list_packages(carried: Iterable[pathlib.Path], contains: Iterable[str], root: pathlib.Path) -> None:
+    """Names the packages and their distribution in the files that vulnerability scanners read."""
+    status = libraries.status([*carried, *filter(None, map(libraries.find, contains))])
+    if not status:
+        print("coord: dpkg knows none of the libraries, so scanners will not find them", file=sys.stderr)
+        return
+    for folder in "var/lib/dpkg", "etc":
+        (root / folder).mkdir(parents=True, exist_ok=True)
+    (root / "var/lib/dpkg/status").write_text(status, "utf-8")
+    for name in "etc/os-release", "etc/debian_version":
+        shutil.copyfile(f"/{name}", root / name)
+
+
 def fill(folder: pathlib.Path, licences: pathlib.Path, binaries: list[pathlib.Path], loads: Iterable[str] = (),
          contains: Iterable[str] = (), private: bool = False) -> int | None:
     """Puts the binaries into the folder, and all libraries but glibc into its libs/, where the binaries look first.
 
     `private` renames the libraries, for an extension that shares its process. Returns the oldest glibc 2 that runs the result."""
-    carried = installed(loads)
-    carried |= libraries.needed_by([*binaries, *carried.values()])
+    carried = with_dependencies(binaries, loads)
     renamed = list(carried) if private else []
     copy_stripped(binaries, folder)
     for copy in (folder / binary.name for binary in binaries):

@@ -1,5 +1,6 @@
 """Finds the shared libraries that a wheel must carry, and their licences."""
 
+import functools
 import os
 import pathlib
 import re
@@ -49,11 +50,18 @@ def glibc_minor(files: Iterable[pathlib.Path]) -> int | None:
     return max(map(int, re.findall(r"\bGLIBC_2\.(\d+)", needs)), default=None)
 
 
+@functools.cache
 def _package_of(library: pathlib.Path) -> str:
     real = os.path.realpath(library)
     if not shutil.which("dpkg-query"):
         return ""
     return _output("dpkg-query", "-S", real, real.removeprefix("/usr"), check=False).partition(": ")[0]
+
+
+def status(carried: Iterable[pathlib.Path]) -> str:
+    """The entries of dpkg's status file for the packages that own the files; "" without dpkg."""
+    packages = sorted(set(map(_package_of, carried)) - {""})
+    return _output("dpkg-query", "--status", *packages) + "\n\n" if packages else ""
 
 
 def licences(carried: Iterable[pathlib.Path]) -> dict[str, bytes]:

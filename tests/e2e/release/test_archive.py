@@ -66,6 +66,13 @@ class Archive(unittest.TestCase):
             terms, = re.findall(rf"(?m)^{re.escape(library.name)}: (\S+);", (folder / "licenses/SOURCES").read_text())
             self.assertRegex((folder / "licenses" / terms).read_text(), "(?i)copyright")
 
+    def test_it_lists_the_package_of_each_library(self):
+        folder = self.unpack()
+        listed = clients.succeed("dpkg-query", f"--admindir={folder}/var/lib/dpkg", "-Wf", "${Package} ").split()
+        self.assertEqual(set(listed), {path.stem for path in folder.glob("licenses/*.copyright")})
+        self.assertIn("libgrpc-dev", listed)
+        self.assertIn("VERSION_ID=", (folder / "etc/os-release").read_text())
+
     def test_it_has_the_units_the_alert_rules_and_the_dashboard(self):
         folder = self.unpack()
         self.assertEqual({path.stem for path in folder.glob("lib/systemd/system/*.service")},
@@ -157,6 +164,20 @@ class InAnOldRoot(Archive):
         self.unpack()
         clients.succeed("go", "test", "-c", "-o", self.home / "job.test", "./job", cwd=clients.ROOT / "docs/examples/go", CGO_ENABLED="0")
         self.assertIn("--- PASS", self.sh("./job.test -test.v"))
+
+
+@cell.full_only
+@unittest.skipUnless(shutil.which("buildah") and shutil.which("micromamba"), "needs buildah and micromamba")
+class Scanner(unittest.TestCase):
+    def test_syft_finds_the_libraries_of_the_archive_and_the_image(self):
+        syft = registries.fetched("syft", [], "micromamba", "create", "-y", "-q", "-p", "./conda", "-c", "conda-forge", "syft=1.44")
+        top = self.enterContext(tempfile.TemporaryDirectory(prefix="coord-scanned-"))
+        clients.succeed("tar", "-xf", packed(), "--strip-components=1", "--one-top-level=archive", cwd=top)
+        clients.succeed(clients.ROOT / "tools/container/build", "--build", os.path.dirname(cell.BIN), "--archive", f"{top}/image.tar")
+        for source in f"dir:{top}/archive", f"oci-archive:{top}/image.tar":
+            found = clients.succeed(syft / "conda/bin/syft", "-q", "-o", "purls", source, SYFT_CHECK_FOR_APP_UPDATE="false")
+            for name in "libssl3", "libsqlite3", "libgrpc":
+                self.assertRegex(found, rf"pkg:deb/debian/{name}.*distro=debian")
 
 
 if __name__ == "__main__":
