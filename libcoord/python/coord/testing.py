@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from . import aio
+from ._connection import connections
 from ._sync import Cell, connect
 from ._waiting import run, wait_in_thread
 
@@ -124,7 +125,18 @@ class Server:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGCONT)
 
+    def _abandon_blocks(self) -> None:
+        """Lets the sessions of this cell end although a test has left a block running. Otherwise
+        their witnesses would outlive the test, and look for the cell for a whole lease."""
+        for connection in tuple(connections):
+            if connection.settings.endpoints == self.endpoints:
+                for claim in tuple(connection.grants):
+                    claim.ends_with_cell = True
+                if connection.closed:
+                    run(connection.close(wait_in_thread))
+
     def close(self) -> None:
+        self._abandon_blocks()
         if not self._shell:
             self._process.terminate()
         if self._process.stdin is not None and not self._process.stdin.closed:
