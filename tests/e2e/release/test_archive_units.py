@@ -31,7 +31,7 @@ class ArchiveUnderSystemd(manual.Page):
         (root / "etc/hosts").write_text("127.0.0.1 localhost\n" + names)
         self.admin = self.enterContext(Container(root, 6))
         self.servers = [self.enterContext(Container(root, number, self.admin)) for number in range(1, 6)]
-        for part in self.set_up_the_cell, self.start_services, self.upgrade, self.restore, self.recover:
+        for part in self.set_up_the_cell, self.start_services, self.upgrade, self.restore, self.recover, self.remove:
             print(part.__name__, flush=True)
             part()
 
@@ -59,7 +59,9 @@ class ArchiveUnderSystemd(manual.Page):
         cell.until(self.admin.path("/srv/reports").exists, 30, "the elected service runs")
         self.client(
             """coord-zookeeper init /zk
-            cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls; chown -R coord-zookeeper /etc/coord/zookeeper-tls
+            cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls; (umask 077; echo kafka:secret >/etc/coord/zookeeper-users)
+            chown -R coord-zookeeper /etc/coord/zookeeper-*
+            echo 'sasl_users = /etc/coord/zookeeper-users' >>/etc/coord/zookeeper.conf
             sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/" /etc/coord/zookeeper.conf
             systemctl start coord-zookeeper
             systemd-analyze verify --man=no coord-gateway@shop.service"""
@@ -80,12 +82,16 @@ class ArchiveUnderSystemd(manual.Page):
         self.program("coordctl", f'exec admin.example "{CLIENT}; coordctl $*"')
         self.program("sh", 'exec admin.example sh "$@"')
         self.follow("Upgrade an installed archive")
+        # A server now has both archives, and must not go back to the first one.
+        again = self.servers[0].attempt(self.documented("Install the archive", "sh"))
+        self.assertIn("exactly one archive", again.stderr)
         for server in self.servers:
             self.assertEqual(
                 server.run("readlink /proc/$(systemctl show -P MainPID coordd)/exe"), f"/opt/{name}/coordd\n"
             )
         (service,) = self.admin.path("/srv/reports").read_text().split()
-        self.admin.run(f"kill -0 {service}; systemctl stop coord-elect@report coord-zookeeper")
+        self.admin.run(f"kill -0 {service}; systemctl stop coord-elect@report")
+        self.admin.run("rm -r /opt/coord-*-$(uname -m); systemctl restart coord-zookeeper")
 
     def lose_disks(self, servers):
         for script in "systemctl stop coordd; rm -r /var/lib/coord", "systemctl start coordd":
@@ -106,6 +112,13 @@ class ArchiveUnderSystemd(manual.Page):
     def recover(self):
         self.lose_disks(self.servers[1:])
         self.servers[0].run(commands("operate/backup.md", "Recover a seat"))
+        self.has_its_data()
+
+    def remove(self):
+        server = self.servers[0]
+        server.run(self.documented("Remove an installed archive", "sh"))
+        self.assertEqual(server.run("find /opt /usr /etc/systemd -name 'coord*'"), "")
+        server.run("sh install-archive coord-99.*.tar.gz; coordd verify /var/lib/coord; systemctl enable --now coordd")
         self.has_its_data()
 
 
