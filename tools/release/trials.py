@@ -22,6 +22,8 @@ from steps import one, run
 from versions import Refused
 
 READY_S, LOCK_S, STOP_S = 120, 600, 30
+# A trial can bind its ports minutes after it chose them. The tests use lower ports, and outgoing connections get higher ones.
+PORTS = range(32000, 32700)
 GRANTED = "alone, with the fencing token"  # what the manual's examples print under their lock
 LOCK = "lock", "/jobs/report", "--", "echo", GRANTED
 PYTHON = f"""import coord
@@ -30,13 +32,13 @@ with coord.connect() as cell, cell.lock("/jobs/report") as grant:
 
 
 def _free_ports(count: int) -> int:
-    """The first of so many in a row."""
-    while True:
-        with contextlib.suppress(OSError, OverflowError), contextlib.ExitStack() as held:
-            first = held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-            for port in range(first + 1, first + count):
+    """Returns the first of `count` free ports in a row."""
+    for first in PORTS[::count]:
+        with contextlib.suppress(OSError), contextlib.ExitStack() as held:
+            for port in range(first, first + count):
                 held.enter_context(socket.create_server(("127.0.0.1", port)))
-            return int(first)
+            return first
+    raise Refused(f"no {count} ports in a row are free between {PORTS.start} and {PORTS.stop}")
 
 
 @contextlib.contextmanager
