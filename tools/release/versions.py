@@ -34,7 +34,7 @@ PLACES = (
     ("docs/use/java.md", r"target/coord-client-", "number"),
     ("docs/use/java.md", r"<artifactId>coord-client</artifactId>\s*<version>", "number"),
     ("docs/use/other-languages.md", r"image: \S+:", "number"),
-    ("tests/compat/differences.toml", rf'^file = "docs/use/java\.md"\nold = "{NUMBER}"\nnew = "', "number"),
+    ("tests/compat/differences.toml", rf'^file = "docs/\S+\.md"\nold = "{NUMBER}"\nnew = "', "number"),
 )
 PATTERNS = {"number": NUMBER, "whole": rf"{NUMBER}(?:-dev)?", "suffix": r"(?:-dev)?", "major": r"\d+", "minor": r"\d+", "patch": r"\d+"}
 
