@@ -41,6 +41,15 @@ class ArchiveUnderSystemd(manual.Page):
     def set_up_the_cell(self):
         for machine in self.admin, *self.servers:
             machine.run(self.documented("Install the archive", "sh"))
+        # Neither a second installation nor an incomplete download may break the installed programs.
+        self.admin.run(
+            """sh install-archive coord-*.tar.gz &
+            while kill -0 $! 2>/dev/null; do coordctl --version; done
+            wait $!
+            head -c 2M coord-*.tar.gz >incomplete
+            if sh install-archive incomplete; then exit 1; fi
+            tar --compare -zf coord-*.tar.gz -C /opt"""
+        )
         self.admin.run(commands("operate/setup.md", "On five machines"))
         for number, server in enumerate(self.servers, 1):
             shutil.copytree(self.admin.path(f"/srv/prod/member-{number}"), server.path(f"/srv/member-{number}"))
