@@ -171,7 +171,8 @@ class InAnOldRoot(Archive):
 class Scanner(unittest.TestCase):
     def test_syft_finds_the_libraries_of_the_archive_and_the_image(self):
         syft = registries.fetched("syft", [], "micromamba", "create", "-y", "-q", "-p", "./conda", "-c", "conda-forge", "syft=1.44")
-        top = self.enterContext(tempfile.TemporaryDirectory(prefix="coord-scanned-"))
+        # syft ignores all files in /dev/shm, where the tests usually keep theirs.
+        top = self.enterContext(tempfile.TemporaryDirectory(prefix="coord-scanned-", dir="/var/tmp"))
         clients.succeed("tar", "-xf", packed(), "--strip-components=1", "--one-top-level=archive", cwd=top)
         clients.succeed(clients.ROOT / "tools/container/build", "--build", os.path.dirname(cell.BIN), "--archive", f"{top}/image.tar")
         for source in f"dir:{top}/archive", f"oci-archive:{top}/image.tar":
