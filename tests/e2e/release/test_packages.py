@@ -39,7 +39,7 @@ class Packages(manual.Page):
     def test_the_page_leads_to_a_secured_and_watched_cell(self):
         root = self.top / "root"
         containers.bootstrap(root)
-        containers.stock(root, self.debs, ["prometheus", "libsasl2-modules", "libsasl2-modules-gssapi-mit"])
+        containers.stock(root, self.debs, ["prometheus", "libsasl2-modules", "libsasl2-modules-gssapi-mit", "tzdata"])
         (root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
             f"10.0.0.{number} {name}.example\n" for number, name in enumerate("abcde", 1)))
         self.admin = self.enterContext(Container(root, 6))
