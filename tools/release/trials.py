@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import platform
+import random
 import re
 import shlex
 import shutil
@@ -33,7 +34,9 @@ with coord.connect() as cell, cell.lock("/jobs/report") as grant:
 
 def _free_ports(count: int) -> int:
     """Returns the first of `count` free ports in a row."""
-    for first in PORTS[::count]:
+    starts = list(PORTS[::count])
+    random.shuffle(starts)  # two runs at once must not both take the first ports
+    for first in starts:
         with contextlib.suppress(OSError), contextlib.ExitStack() as held:
             for port in range(first, first + count):
                 held.enter_context(socket.create_server(("127.0.0.1", port)))
