@@ -141,7 +141,8 @@ V0_5 = Release("0.5", formats=(6,))
 V0_6 = Release("0.6", formats=(6,))
 V0_7 = Release("0.7", formats=(6,))
 V0_8 = Release("0.8", formats=(6,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8)
+V0_9 = Release("0.9", formats=(6,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9)
 LAST = ALL[-1]
 
 # Tests that need just one old program take the oldest.
