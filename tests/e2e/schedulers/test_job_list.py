@@ -108,7 +108,7 @@ class Output(Scene):
             return set(re.findall(r"coord_job_\w+", pathlib.Path(cell.ROOT, file).read_text()))
 
         printed = set(re.findall(r"(?m)^\w+", self.metrics()))
-        self.assertEqual(named_in("docs/reference/job-list.md"), printed)
+        self.assertEqual(named_in("docs/reference/scheduled-jobs.md"), printed)
         self.assertLess(named_in("tools/monitoring/alerts.yml"), printed)
 
     @unittest.skipUnless(shutil.which("promtool"), "needs promtool: tools/dev/install-deps packages")

@@ -159,7 +159,7 @@ class Shell(Page):
 
 
 class Collector(manual.Page):
-    PAGE = "reference/job-list.md"
+    PAGE = "reference/scheduled-jobs.md"
 
     def test_trouble_reaches_the_file(self):
         self.scene(cell.Cell(1)).ctl("lock", "--once-at=@yearly", "/jobs/report", "--", "false")

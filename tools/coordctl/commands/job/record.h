@@ -1,7 +1,7 @@
 /* record.h - the record of a job, with the members that `lock --once-at` appends. Pure.
  *
  * The first four members are those of libcoord's record and describe the last success, so that
- * every client reads them. docs/reference/cron-schedules.md has the format. */
+ * every client reads them. docs/reference/scheduled-jobs.md has the format. */
 #ifndef COORDCTL_COMMANDS_JOB_RECORD_H
 #define COORDCTL_COMMANDS_JOB_RECORD_H
 

@@ -1,5 +1,5 @@
 /* rule.h - decides whether a call of `lock --once-at` starts its command, and how the call changes
- * the job's record. Pure. docs/reference/cron-schedules.md explains the rules.
+ * the job's record. Pure. docs/reference/scheduled-jobs.md explains the rules.
  *
  * Invariant: a start is for a later tick than the last success. The starts of a tick never exceed
  * the call's limit. */
