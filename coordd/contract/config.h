@@ -72,6 +72,7 @@ struct transport_status {
     struct client_certificates clients;
     char revocations_hash[17]; /* of the lists in force, in hexadecimal */
     uint64_t revoked_count;
+    char admitted_hash[65]; /* of the users in admitted.txt, in hexadecimal; "" without that file */
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES];
     uint32_t warnings_count;
     struct epoch_status epoch;
