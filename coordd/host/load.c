@@ -385,12 +385,17 @@ static int load_all(struct loading *l)
     return status;
 }
 
-static void load_epoch(const char *directory, struct loaded *l)
+static int load_epoch(const char *directory, struct loaded *l)
 {
+    char why[SETTINGS_WHY_BYTES] = "";
     struct member_record record;
     store_record(l->store, &record);
+    enum store_result result = epoch_file_reload(directory, record.list.epoch, why, sizeof why);
+    if (result != STORE_OK && result != STORE_DENIED) /* no write of ours has touched such a file */
+        return fail_store(result, why);
     epoch_file_read(directory, record.list.epoch, &l->epoch);
     epoch_file_keep_only(directory, record.list.epoch);
+    return COORDD_EXIT_OK;
 }
 
 int load_directory(const struct serve_config *config, const struct host_parts *parts,
@@ -414,13 +419,14 @@ int load_directory(const struct serve_config *config, const struct host_parts *p
         if (status == COORDD_EXIT_OK)
             status = load_all(&l);
     }
+    if (status == COORDD_EXIT_OK)
+        status = load_epoch(config->dir, ret);
     if (status != COORDD_EXIT_OK)
         return status;
     enum store_result result = store_mark_used(ret->store);
     if (result != STORE_OK)
         return fail_store(result, store_why(ret->store));
     status = ret->engine->loaded(ret->engine, clock_now_ns());
-    load_epoch(config->dir, ret);
     ret->took_ms = (uint64_t)((clock_now_ns() - begin_ns) / NS_PER_MS);
     ret->limit = (struct state_limit){.is_new = l.durable.used == 0};
     return status == COORDD_EXIT_OK ? state_limit_check(&ret->limit, config, ret->engine) : status;

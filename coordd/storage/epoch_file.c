@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/page_cache.h"
 #include "libcoord/base/hash.h"
 
 #define PREFIX "epoch-"
@@ -59,6 +60,15 @@ enum store_result epoch_file_write(const char *directory, uint64_t epoch,
     buffer_release(&checked);
     buffer_release(&all);
     return r == STORE_OK ? directory_sync(directory, why, why_bytes) : r;
+}
+
+enum store_result epoch_file_reload(const char *directory, uint64_t epoch, char *why,
+                                    size_t why_bytes)
+{
+    char path[STORE_PATH_BYTES];
+
+    name_file(directory, epoch, path);
+    return page_cache_reload_path(path, why, why_bytes);
 }
 
 void epoch_file_read(const char *directory, uint64_t epoch, struct epoch_facts *ret)

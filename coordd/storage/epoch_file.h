@@ -28,6 +28,9 @@ struct epoch_facts {
 MUST_USE enum store_result epoch_file_write(const char *directory, uint64_t epoch,
                                             const struct epoch_facts *facts, char *why,
                                             size_t why_bytes);
+/* Makes the next read come from the disk (page_cache.h). The caller holds the lock. */
+MUST_USE enum store_result epoch_file_reload(const char *directory, uint64_t epoch, char *why,
+                                             size_t why_bytes);
 /* Without an intact file, it is an operator's epoch that has served. */
 void epoch_file_read(const char *directory, uint64_t epoch, struct epoch_facts *ret);
 /* Durably, and in place, so that it works on a full disk. */

@@ -9,13 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/page_cache.h"
 #include "coordd/storage/stage.h"
-
-enum { COPY_BYTES = 16 * 1024 * 1024 };
 
 static enum store_result copy_file(int source, const char *name, const char *scratch, char *why,
                                    size_t why_bytes)
@@ -29,10 +27,9 @@ static enum store_result copy_file(int source, const char *name, const char *scr
     if (from < 0)
         return errno == ENOENT ? STORE_OK : store_say_errno(why, why_bytes, "open", name);
     int to = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    ssize_t copied = to < 0 ? -1 : 1;
-    while (copied > 0)
-        copied = sendfile(to, from, NULL, COPY_BYTES);
-    if (copied < 0)
+    if (to >= 0)
+        errno = page_cache_copy_from_disk(from, to);
+    if (errno != 0)
         r = store_say_errno(why, why_bytes, "make the temporary copy", path);
     if (to >= 0)
         close(to);

@@ -10,6 +10,7 @@
 
 #include "coordd/storage/access.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/page_cache.h"
 #include "coordd/storage/stage.h"
 #include "libcoord/base/hash.h"
 
@@ -79,6 +80,8 @@ static enum store_result prepare_file(struct joining *j, uint64_t space_bytes, c
     char path[STORE_PATH_BYTES];
     enum store_result r = directory_path(j->directory, JOINING_FILE, path, why, why_bytes);
 
+    if (r == STORE_OK)
+        r = page_cache_reload_path(path, why, why_bytes);
     if (r != STORE_OK)
         return r;
     j->resumed = directory_has(path);

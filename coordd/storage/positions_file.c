@@ -9,6 +9,7 @@
 
 #include "coordd/os/pending_io.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/page_cache.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/units.h"
@@ -53,6 +54,9 @@ enum store_result positions_file_open(struct positions_file *f, const char *dire
     *f = (struct positions_file){.fd = -1, .incarnation = incarnation};
     if (directory_path(directory, POSITIONS_FILE, path, why, why_bytes) != STORE_OK)
         return STORE_FAILED;
+    enum store_result r = page_cache_reload_path(path, why, why_bytes);
+    if (r != STORE_OK)
+        return r;
     f->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (f->fd < 0)
         return store_say_errno(why, why_bytes, "open", path);
@@ -111,11 +115,23 @@ int positions_file_mark(const struct positions_file *f, bool running)
     return error;
 }
 
+/* The server goes on after a failed sync of this file, so it cannot leave this to the next start.
+ */
+static void replace_cached_page(const struct positions_file *f)
+{
+    uint8_t sector[POSITIONS_FILE_BYTES];
+
+    if (pread(f->fd, sector, sizeof sector, 0) == sizeof sector && page_cache_reload(f->fd) == 0)
+        (void)!pwrite(f->fd, sector, sizeof sector, 0);
+}
+
 int positions_file_sync(const struct positions_file *f)
 {
     uint32_t io = pending_io_begin(IO_SYNC, 0);
     int error = fdatasync(f->fd) == 0 ? 0 : errno;
 
+    if (error != 0)
+        replace_cached_page(f);
     pending_io_end(io);
     return error;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/storage/internal.h"
+#include "coordd/storage/page_cache.h"
 #include "coordd/storage/sqlite_header.h"
 #include "coordd/storage/wal_scan.h"
 #include "libcoord/base/check.h"
@@ -63,8 +64,8 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
 
 /* ---- the -wal ---- */
 
-/* What can be read may not be on the disk: the kernel takes pages for written whose sync has
- * failed, and no later sync writes them. Once written again, they are. */
+/* A cache that page_cache.h cannot reach, such as a device's, may still show data whose sync has
+ * failed. No later sync writes that data unless it is written again. */
 static int write_again(sqlite3_file *file, uint64_t from, uint64_t to)
 {
     uint8_t *piece = check_malloc(PIECE_BYTES);
@@ -168,20 +169,42 @@ static int lock(sqlite3_file *database)
     return rc != SQLITE_OK ? rc : database->pMethods->xLock(database, SQLITE_LOCK_EXCLUSIVE);
 }
 
-enum store_result database_prepare_files(struct database *d, const char *path, const char *vfs,
-                                         uint64_t wal_bytes)
+/* Opens and locks the database, and checks that it is ours. Close `ret` after any result. */
+static enum store_result open_own(struct database *d, const char *path, const char *vfs,
+                                  struct raw_file *ret)
 {
-    struct raw_file database;
-    enum store_result r;
-    int rc = raw_open(vfs, path, false, &database);
+    int rc = raw_open(vfs, path, false, ret);
 
     if (rc != SQLITE_OK)
         return database_judge(d, rc, "open the database");
-    rc = lock(database.file);
-    if (rc == SQLITE_OK)
-        r = check_header(d, database.file, path);
-    else
-        r = database_judge(d, rc, "lock the database");
+    rc = lock(ret->file);
+    if (rc != SQLITE_OK)
+        return database_judge(d, rc, "lock the database");
+    return check_header(d, ret->file, path);
+}
+
+/* The database comes last, because reloading it releases SQLite's lock. */
+static enum store_result reload_files(struct database *d, const char *path, const char *vfs)
+{
+    struct raw_file database;
+    enum store_result r = open_own(d, path, vfs, &database);
+
+    if (r == STORE_OK)
+        r = page_cache_reload_path(sqlite3_filename_wal(database.name), d->why, sizeof d->why);
+    if (r == STORE_OK)
+        r = page_cache_reload_path(path, d->why, sizeof d->why);
+    raw_close(&database);
+    return r;
+}
+
+enum store_result database_prepare_files(struct database *d, const char *path, const char *vfs,
+                                         uint64_t wal_bytes)
+{
+    struct raw_file database = {0};
+    enum store_result r = reload_files(d, path, vfs);
+
+    if (r == STORE_OK)
+        r = open_own(d, path, vfs, &database);
     if (r == STORE_OK)
         r = prepare_wal(d, path, vfs, &database, wal_bytes);
     raw_close(&database);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,13 +17,20 @@
 
 enum { PAGE = 4096, SECTOR = 512, SECTORS = PAGE / SECTOR, FILES_MAX = 8, PATH_BYTES = 256 };
 
+enum block {
+    BLOCK_NEW, /* nothing was ever written to it */
+    BLOCK_WRITTEN,
+    BLOCK_LOST, /* its first write failed, and no write reaches it while its page is cached */
+};
+
 struct image {
     char path[PATH_BYTES]; /* "": not in use */
     ino_t inode;           /* another file got the name since: that is durable */
     uint64_t size;
-    uint64_t pages; /* that there is room for */
-    uint8_t *bytes; /* owned, like the next */
-    bool *dirty;    /* by page: the cache has something else, and knows */
+    uint64_t pages;  /* that there is room for */
+    uint8_t *bytes;  /* owned, like the next */
+    bool *dirty;     /* by page: the cache has something else, and knows */
+    uint8_t *blocks; /* owned; an enum block for each page */
 };
 
 struct harsh {
@@ -59,6 +67,8 @@ static void make_room(struct image *i, uint64_t bytes)
     pages = pages > 2 * i->pages ? pages : 2 * i->pages;
     i->bytes = check_realloc(i->bytes, pages * PAGE);
     i->dirty = check_realloc(i->dirty, pages * sizeof *i->dirty);
+    i->blocks = check_realloc(i->blocks, pages);
+    memset(i->blocks + i->pages, BLOCK_NEW, pages - i->pages);
     memset(i->bytes + i->pages * PAGE, 0, (pages - i->pages) * PAGE);
     memset(i->dirty + i->pages, 0, (pages - i->pages) * sizeof *i->dirty);
     i->pages = pages;
@@ -68,6 +78,7 @@ static void forget(struct image *i)
 {
     free(i->bytes);
     free(i->dirty);
+    free(i->blocks);
     *i = (struct image){0};
 }
 
@@ -89,6 +100,8 @@ static void load(struct image *i)
     i->size = (uint64_t)found.st_size;
     make_room(i, i->size);
     CHECK(pread(fd, i->bytes, i->size, 0) == (ssize_t)i->size);
+    for (uint64_t page = 0; page < pages_of(i->size); page++)
+        i->blocks[page] = BLOCK_WRITTEN;
     close(fd);
 }
 
@@ -108,13 +121,16 @@ static void write_page(struct shim_file *f, struct image *i, uint64_t page)
 
     CHECK(f->real->pMethods->xFileSize(f->real, &size) == SQLITE_OK);
     memset(i->bytes + at, 0, PAGE);
-    if (at < (uint64_t)size) {
+    if (at >= (uint64_t)size) {
+        i->blocks[page] = BLOCK_NEW;
+    } else if (i->blocks[page] != BLOCK_LOST) {
         uint64_t bytes = (uint64_t)size - at < PAGE ? (uint64_t)size - at : PAGE;
 
         CHECK(f->real->pMethods->xRead(f->real, i->bytes + at, (int)bytes, (sqlite3_int64)at) ==
               SQLITE_OK);
         if (i->size < at + bytes)
             i->size = at + bytes;
+        i->blocks[page] = BLOCK_WRITTEN;
     }
     i->dirty[page] = false;
 }
@@ -209,6 +225,7 @@ static int on_write(struct shim_file *f, const void *data, int bytes, sqlite3_in
 
 static int on_truncate(struct shim_file *f, sqlite3_int64 to)
 {
+    struct image *i = f->extra;
     sqlite3_int64 size = 0;
 
     if (dies(&disk->plan))
@@ -216,7 +233,10 @@ static int on_truncate(struct shim_file *f, sqlite3_int64 to)
     CHECK(f->real->pMethods->xFileSize(f->real, &size) == SQLITE_OK);
     if (size > to) {
         disk->plan.free_bytes += size - to;
-        change(f->extra, to, size);
+        change(i, to, size);
+        for (uint64_t page = pages_of((uint64_t)to); page < i->pages; page++)
+            if (i->blocks[page] == BLOCK_LOST) /* its page leaves the cache */
+                i->blocks[page] = BLOCK_NEW;
     }
     return SQLITE_OK;
 }
@@ -235,6 +255,9 @@ static int on_sync(struct shim_file *f, bool *skip)
         plan->failed_sync = true;
         if (plan->loss != HARSH_LOSES_ALL && prng_chance(dice(), 1, 2))
             write_some(f, i, 2);
+        for (uint64_t page = 0; page < i->pages && !plan->keeps_cache; page++)
+            if (i->dirty[page] && i->blocks[page] == BLOCK_NEW)
+                i->blocks[page] = BLOCK_LOST;
         memset(i->dirty, 0, i->pages * sizeof *i->dirty); /* so the kernel says */
         return SQLITE_IOERR_FSYNC;
     }
@@ -301,7 +324,8 @@ static bool is_new(const struct image *i, const uint8_t *cached, uint64_t sector
 {
     uint64_t at = sector * SECTOR;
 
-    return i->dirty[sector / SECTORS] && memcmp(cached + at, i->bytes + at, SECTOR) != 0;
+    return i->dirty[sector / SECTORS] && i->blocks[sector / SECTORS] != BLOCK_LOST &&
+           memcmp(cached + at, i->bytes + at, SECTOR) != 0;
 }
 
 /* The file as it is read from now on: from the disk, and as far as that is still to be
@@ -332,6 +356,9 @@ static void put_back(struct image *i, enum harsh_loss loss)
     if (size > i->pages * PAGE)
         size = i->pages * PAGE;
     CHECK(ftruncate(fd, 0) == 0 && pwrite(fd, cached, size, 0) == (ssize_t)size);
+    for (uint64_t page = 0; page < i->pages; page++)
+        if (i->blocks[page] == BLOCK_LOST && !i->dirty[page])
+            i->blocks[page] = BLOCK_NEW;
     close(fd);
     free(cached);
 }
@@ -366,4 +393,55 @@ void harsh_forget(void)
 {
     for (int k = 0; k < FILES_MAX; k++)
         forget(&images[k]);
+}
+
+/* ---- what the store asks of the kernel without SQLite ---- */
+
+static struct image *image_of(int fd)
+{
+    struct stat found;
+
+    CHECK(fstat(fd, &found) == 0);
+    for (struct image *i = images; i < images + FILES_MAX; i++)
+        if (i->inode == found.st_ino && is_same_file(i))
+            return i;
+    return NULL;
+}
+
+int fdatasync(int fd)
+{
+    struct image *i = image_of(fd);
+
+    if (i == NULL || disk->plan.dead)
+        return 0;
+    i->size = (uint64_t)lseek(fd, 0, SEEK_END);
+    CHECK(lseek(fd, 0, SEEK_SET) == 0);
+    for (uint64_t page = 0; page < i->pages; page++) {
+        if (i->dirty[page] && i->blocks[page] != BLOCK_LOST) {
+            uint8_t *block = memset(i->bytes + page * PAGE, 0, PAGE);
+
+            i->blocks[page] =
+                pread(fd, block, PAGE, (off_t)(page * PAGE)) > 0 ? BLOCK_WRITTEN : BLOCK_NEW;
+        }
+        i->dirty[page] = false;
+    }
+    return 0;
+}
+
+int posix_fadvise(int fd, off_t offset, off_t length, int advice)
+{
+    bool drops_all = advice == POSIX_FADV_DONTNEED && offset == 0 && length == 0;
+    struct image *i = drops_all ? image_of(fd) : NULL;
+
+    if (i != NULL && !disk->plan.dead && !disk->plan.keeps_cache)
+        put_back(i, HARSH_LOSES_NONE);
+    return 0;
+}
+
+/* The real cache under the model is of no interest. */
+int mincore(void *start, size_t length, unsigned char *pages)
+{
+    (void)start;
+    memset(pages, 0, length / (size_t)sysconf(_SC_PAGESIZE));
+    return 0;
 }

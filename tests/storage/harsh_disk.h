@@ -3,7 +3,11 @@
  * What is written is in the cache: it can be read. It reaches the disk with a sync, or
  * earlier, in any order. A sync that fails marks the cache's pages as written, whether they
  * reached the disk or not, as Linux does: the next sync leaves them out, and they can be read
- * until the cache drops them. There may be little space. */
+ * until the cache drops them. If such a page had never reached the disk, writing it again does not
+ * help either until the cache has dropped it, as on ext4. There may be little space.
+ *
+ * It also replaces fdatasync, posix_fadvise and mincore in the test program, so that it sees when
+ * the store drops the cache. */
 #ifndef COORD_TESTS_STORAGE_HARSH_DISK_H
 #define COORD_TESTS_STORAGE_HARSH_DISK_H
 
@@ -34,6 +38,7 @@ struct harsh_plan {
     bool full_kills;       /* the process dies once a write has found too little */
     uint32_t early_one_in; /* so often a write has some pages reach the disk early; 0: never */
     enum harsh_loss loss;
+    bool keeps_cache; /* the cache cannot be dropped, but writing a page again always helps */
     bool dead;        /* it was killed */
     bool failed_sync; /* one has failed */
 };

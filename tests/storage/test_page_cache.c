@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/storage/inspect.h"
 #include "coordd/storage/internal.h"
 #include "coordd/storage/joined_writes.h"
 #include "tests/storage/fixture.h"
@@ -134,6 +135,61 @@ static void test_page_cache__the_power_may_fail_while_the_wal_is_moved(void)
     }
 }
 
+/* ---- a first write to a block that failed ---- */
+
+/* Commits up to `count` further entries, and returns the last slot that was acknowledged. */
+static uint64_t run_once(struct fixture *f, uint64_t last, uint64_t count)
+{
+    enum store_result r;
+    struct store *s = fixture_open(f, &r);
+
+    for (; r == STORE_OK && count > 0; count--) {
+        r = fixture_commit(s, last + 1, BIG_BYTES);
+        if (r == STORE_OK) {
+            last++;
+            r = store_maintain(s);
+        }
+    }
+    store_close(s);
+    return last;
+}
+
+/* Each sync fails in turn: that of the new WAL, those of commits, and those of a growing log.db. */
+static void test_page_cache__a_restart_after_any_failed_sync_loses_no_later_write(void)
+{
+    for (uint64_t fail_at = 1; fail_at != 0;) {
+        struct fixture f;
+        uint64_t found = 0;
+
+        make(&f);
+        f.options.checkpoint_frames = 15;
+        CU_ASSERT_EQUAL_FATAL(fixture_initialise(&f), STORE_OK);
+        plan->fail_sync_at = fail_at;
+        uint64_t last = run_once(&f, 0, 5);
+        fail_at = plan->failed_sync ? plan->operations + 1 : 0;
+        plan->fail_sync_at = 0;
+        CU_ASSERT_EQUAL(run_once(&f, last, 3), last + 3);
+        harsh_power_cut();
+        struct store *s = fixture_open(&f, NULL);
+        CU_ASSERT_PTR_NOT_NULL_FATAL(s);
+        CU_ASSERT_EQUAL(fixture_read(s, 1, &found), STORE_OK);
+        CU_ASSERT_EQUAL(found, last + 3);
+        finish(&f, s);
+    }
+}
+
+static void test_page_cache__verify_and_recover_see_only_what_the_disk_has(void)
+{
+    struct inspection i;
+    struct fixture f;
+
+    fail_a_sync(&f);
+    CU_ASSERT_EQUAL_FATAL(inspection_open(f.directory, false, &i, f.why, sizeof f.why), STORE_OK);
+    CU_ASSERT_EQUAL(fixture_durable(i.store).promised, 65538);
+    inspection_close(&i);
+    finish(&f, NULL);
+}
+
 /* ---- half a frame ---- */
 
 /* The disk is full in the middle of a frame, and the process dies before it has wiped that. A
@@ -181,6 +237,8 @@ int main(int argc, char **argv)
         TEST(test_page_cache__a_promise_that_a_restart_tells_of_is_durable),
         TEST(test_page_cache__commits_behind_a_failed_sync_are_durable),
         TEST(test_page_cache__the_power_may_fail_while_the_wal_is_moved),
+        TEST(test_page_cache__a_restart_after_any_failed_sync_loses_no_later_write),
+        TEST(test_page_cache__verify_and_recover_see_only_what_the_disk_has),
         TEST(test_page_cache__half_a_frame_is_no_damage_later),
     };
     return run_suite("page_cache", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -40,6 +40,7 @@ enum frame_kind {
 /* In so many of 16 lives. */
 struct harshness {
     uint32_t cuts, kills, full, sync_fails, flips;
+    bool keeps_cache; /* in all lives; see harsh_disk.h */
 };
 
 struct lives {
@@ -104,6 +105,7 @@ static void plan_life(struct lives *l, uint32_t life)
         .seed = l->seed * 1000 + life,
         .free_bytes = HARSH_SPACE,
         .early_one_in = (uint32_t)prng_below(&l->prng, 8),
+        .keeps_cache = l->harshness->keeps_cache,
         .full_kills = kills && prng_chance(&l->prng, 1, 2),
     };
     /* It gets longer from life to life: so its end is often near. */
@@ -332,6 +334,13 @@ static void test_store_lives__nor_do_failing_syncs(void)
     check(&(struct harshness){.cuts = 8, .kills = 4, .full = 6, .sync_fails = 6}, 2001, 50);
 }
 
+static void test_store_lives__nor_does_a_cache_that_cannot_be_dropped(void)
+{
+    check(
+        &(struct harshness){.cuts = 8, .kills = 4, .full = 6, .sync_fails = 6, .keeps_cache = true},
+        2001, 50);
+}
+
 static void test_store_lives__damage_is_repaired_or_reported(void)
 {
     check(&(struct harshness){.cuts = 4, .kills = 4, .flips = 5}, 3001, 15);
@@ -344,6 +353,7 @@ int main(int argc, char **argv)
         TEST(test_store_lives__power_cuts_lose_nothing),
         TEST(test_store_lives__nor_do_full_disks),
         TEST(test_store_lives__nor_do_failing_syncs),
+        TEST(test_store_lives__nor_does_a_cache_that_cannot_be_dropped),
         TEST(test_store_lives__damage_is_repaired_or_reported),
     };
     return run_suite("store_lives", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -1,0 +1,145 @@
+/* test_reload.c - the small files leave the page cache before a server relies on them, and so do
+ * pages that a process has mapped. This program replaces posix_fadvise to see which file is meant.
+ */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "coordd/storage/epoch_file.h"
+#include "coordd/storage/joining.h"
+#include "coordd/storage/page_cache.h"
+#include "coordd/storage/positions_file.h"
+#include "tests/storage/fixture.h"
+#include "tests/support/runner.h"
+
+static bool is_unwritten; /* the disk has only zeros of the next file whose cache is dropped */
+static bool fails_sync;   /* once */
+
+/* The kernel gets no advice, so every page stays in its cache. */
+int posix_fadvise(int fd, off_t offset, off_t length, int advice)
+{
+    struct stat about;
+
+    if (!is_unwritten || advice != POSIX_FADV_DONTNEED || offset != 0 || length != 0)
+        return 0;
+    is_unwritten = false;
+    CU_ASSERT(fstat(fd, &about) == 0 && ftruncate(fd, 0) == 0 && ftruncate(fd, about.st_size) == 0);
+    return 0;
+}
+
+int fdatasync(int fd)
+{
+    if (!fails_sync)
+        return (int)syscall(SYS_fdatasync, fd);
+    fails_sync = false;
+    errno = EIO;
+    return -1;
+}
+
+/* Returns the length of the saved table. */
+static size_t open_positions(struct fixture *f, struct positions_file *ret)
+{
+    struct buffer table = BUFFER_INIT;
+    bool copied;
+
+    CU_ASSERT_EQUAL(positions_file_open(ret, f->directory, 1, &table, &copied, NULL, 0), STORE_OK);
+    size_t length = table.length;
+    buffer_release(&table);
+    return length;
+}
+
+static void test_reload__positions_are_read_from_the_disk_and_outlive_a_failed_sync(void)
+{
+    struct positions_file file;
+    struct fixture f;
+
+    fixture_make(&f);
+    CU_ASSERT_EQUAL(open_positions(&f, &file), 0);
+    CU_ASSERT_EQUAL(positions_file_write(&file, slice_of_string("table")), 0);
+    fails_sync = is_unwritten = true;
+    CU_ASSERT_EQUAL(positions_file_sync(&file), EIO);
+    positions_file_close(&file);
+    CU_ASSERT_EQUAL(open_positions(&f, &file), strlen("table"));
+    positions_file_close(&file);
+    is_unwritten = true;
+    CU_ASSERT_EQUAL(open_positions(&f, &file), 0);
+    positions_file_close(&file);
+    fixture_remove(&f);
+}
+
+static void test_reload__a_join_takes_no_incarnation_that_only_the_cache_has(void)
+{
+    struct joining j;
+    struct fixture f;
+
+    fixture_make(&f);
+    for (uint64_t incarnation = 1; incarnation <= 2; incarnation++) {
+        is_unwritten = incarnation == 2;
+        CU_ASSERT_EQUAL(joining_begin(&j, f.directory, incarnation, 1, NULL, 0), STORE_OK);
+        CU_ASSERT_EQUAL(j.incarnation, incarnation);
+        joining_end(&j);
+    }
+    fixture_remove(&f);
+}
+
+static void test_reload__the_facts_of_an_epoch_are_those_of_the_disk(void)
+{
+    struct epoch_facts facts = {.founded = true};
+    struct fixture f;
+
+    fixture_make(&f);
+    CU_ASSERT_EQUAL(epoch_file_write(f.directory, 7, &facts, NULL, 0), STORE_OK);
+    is_unwritten = true;
+    CU_ASSERT_EQUAL(epoch_file_reload(f.directory, 7, NULL, 0), STORE_OK);
+    epoch_file_read(f.directory, 7, &facts);
+    CU_ASSERT_FALSE(facts.founded);
+    fixture_remove(&f);
+}
+
+/* The file is in /var/tmp, because TMPDIR is often a tmpfs. */
+static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
+{
+    enum { BYTES = 3 * 1024 * 1024 + 77 };
+    static unsigned char cached[BYTES / 4096 + 1];
+    char path[] = "/var/tmp/coord-reload-XXXXXX";
+    struct statfs system = {0};
+    int fd = mkstemp(path);
+
+    CU_ASSERT_FATAL(fd >= 0 && unlink(path) == 0 && fstatfs(fd, &system) == 0);
+    if (system.f_type != EXT4_SUPER_MAGIC && system.f_type != XFS_SUPER_MAGIC) {
+        runner_skip("/var/tmp is neither on ext4 nor on xfs");
+        close(fd);
+        return;
+    }
+    struct blob *value = fixture_value(1, BYTES);
+    CU_ASSERT_EQUAL(write(fd, blob_slice(value).data, BYTES), BYTES);
+    void *mapped = mmap(NULL, BYTES, PROT_READ, MAP_SHARED | MAP_POPULATE, fd, 0);
+    CU_ASSERT_EQUAL(page_cache_reload(fd), 0);
+    CU_ASSERT_EQUAL_FATAL(mincore(mapped, BYTES, cached), 0);
+    /* Cutting the padding off reads the last page again. */
+    CU_ASSERT_PTR_NULL(memchr(cached, 1, BYTES / (size_t)sysconf(_SC_PAGESIZE)));
+    CU_ASSERT_EQUAL(lseek(fd, 0, SEEK_END), BYTES);
+    CU_ASSERT_EQUAL(memcmp(mapped, blob_slice(value).data, BYTES), 0);
+    munmap(mapped, BYTES);
+    blob_unref(value);
+    close(fd);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_reload__positions_are_read_from_the_disk_and_outlive_a_failed_sync),
+        TEST(test_reload__a_join_takes_no_incarnation_that_only_the_cache_has),
+        TEST(test_reload__the_facts_of_an_epoch_are_those_of_the_disk),
+        TEST(test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes),
+    };
+    return run_suite("reload", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
