@@ -79,15 +79,29 @@ static struct audit *replace_audit(struct host *h, struct audit *audit)
     return previous;
 }
 
-static void check_security(void *host)
+struct security_check {
+    struct host *host; /* borrowed */
+    int status;
+};
+
+static void check_security(void *context)
 {
     static const char text[] =
         "this server required TLS before, but its settings no longer have `tls`, so anybody who "
         "reaches its port can read and change all data";
     static const char remedy[] = "restore its settings and restart it, or set `tls = off`";
-    struct host *h = host;
+    struct security_check *check = context;
+    struct host *h = check->host;
     if (host_identity(h)->byzantine || !security_has_lost_settings(h->config))
         return;
+    if (h->config->tls.has_empty_file) {
+        LOG_ERROR("tls",
+                  log_text("text", "this server required TLS before, and its settings file is "
+                                   "empty, so it does not start"),
+                  log_text("so", remedy));
+        check->status = COORDD_EXIT_USAGE;
+        return;
+    }
     LOG_ERROR("tls", log_text("text", text), log_text("so", remedy));
     (void)snprintf(h->transport.warnings[0], sizeof h->transport.warnings[0], "%s; %s", text,
                    remedy);
@@ -99,7 +113,11 @@ int host_load(struct host *h)
     struct scope *outer = scope_enter(&h->scope);
     int status = load_directory(h->config, h->options.parts, &h->loaded);
     if (status == COORDD_EXIT_OK) {
-        host_watch(h, check_security, h);
+        struct security_check check = {h, COORDD_EXIT_OK};
+        host_watch(h, check_security, &check);
+        status = check.status;
+    }
+    if (status == COORDD_EXIT_OK) {
         h->revocations = (struct reloader_cell){.engine = h->loaded.engine};
         (void)replace_audit(h, audit_open(h->config->dir));
         status = h->audit != NULL ? status : fail_for_thread();

@@ -53,7 +53,16 @@ int security_load(const struct serve_config *config, uint32_t self, const struct
     return COORDD_EXIT_TLS;
 }
 
-/* It only leads to a warning, so a failure to write the mark is ignored. */
+static void sync_directory(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)fsync(fd);
+        (void)close(fd);
+    }
+}
+
+/* A server must start on a full disk, so a failure to write the mark is ignored. */
 bool security_has_lost_settings(const struct serve_config *config)
 {
     char path[sizeof config->dir + sizeof "/secured"];
@@ -64,9 +73,11 @@ bool security_has_lost_settings(const struct serve_config *config)
         (void)unlink(path);
         return false;
     }
-    int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd >= 0)
+    int fd = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0) {
         (void)close(fd);
+        sync_directory(config->dir);
+    }
     return false;
 }
 

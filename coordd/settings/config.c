@@ -358,6 +358,7 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
         take_log_format(style, &c, why) != ERR_OK ||
         take_tls(tls, tls_members, &c.tls, why) != ERR_OK)
         return ERR_INVALID;
+    c.tls.has_empty_file = config_has_empty_file(&c, shared);
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))
         return wrong_cell(why);

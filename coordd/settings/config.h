@@ -29,6 +29,7 @@ struct backup_config {
 struct tls_config {
     enum tls_mode mode;
     bool has_mode;                    /* it is not the default */
+    bool has_empty_file;              /* a settings file that may set the mode is empty */
     char dir[SETTING_TEXT_BYTES_MAX]; /* empty: DIR/tls */
     struct tls_members members;
     uint64_t local_users;

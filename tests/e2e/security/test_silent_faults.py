@@ -42,6 +42,22 @@ class Faults(unittest.TestCase):
         self.restart()
         self.assertEqual(self.findings_on_tls(), [])
 
+    def test_an_empty_settings_file_does_not_open_a_secured_server(self):
+        given = pathlib.Path(self.cell.top, "coordd.conf")
+        for file, options in (given, ("--config", str(given))), (pathlib.Path(self.server.directory, "coordd.conf"), ()):
+            file.write_text(f"tls = require\ntls_dir = {self.folder}\n")
+            self.restart(*options)
+            self.server.kill()
+            file.write_text("")
+            for _ in range(2):
+                done = cell.run([cell.COORDD, "serve", "--dir", self.server.directory, *options])
+                self.assertEqual(done.returncode, 2, done.stderr)
+                self.assertRegex(done.stderr, "settings file is empty.*`tls = off`")
+            self.restart(*options, *self.secured)
+            for text in "# as a package installs it\n", "tls = off\n", "":
+                file.write_text(text)
+                self.restart(*options)
+
     def test_access_lists_without_tls_are_a_remark(self):
         self.restart()
         self.cell.wait_ready()
