@@ -5,6 +5,7 @@
  * before the server's own parser has accepted the settings of every host. */
 #define _GNU_SOURCE
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -16,6 +17,7 @@
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 #include "libcoord/cert/store.h"
+#include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -74,12 +76,20 @@ static int read_settings(const char *folder, char **ret)
     return e == ERR_OK || e == ERR_NO_NODE ? EXIT_DONE : complain(EXIT_REFUSED, "%s", why);
 }
 
+static bool sync_folder(const char *folder)
+{
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool is_synced = fd >= 0 && disk_sync(fd);
+    disk_close(fd);
+    return is_synced;
+}
+
 static int write_settings(const char *folder, const char *text)
 {
     char *path = memory_join(folder, FILE_NAME, ""), *next = memory_join(folder, "/.new", "");
     FILE *file = fopen(next, "we");
     bool written = file != NULL && fputs(text, file) >= 0 && fflush(file) == 0 &&
-                   fsync(fileno(file)) == 0 && rename(next, path) == 0;
+                   fsync(fileno(file)) == 0 && rename(next, path) == 0 && sync_folder(folder);
     int code = written ? EXIT_DONE : complain(EXIT_REFUSED, "%s: %s", path, strerror(errno));
     if (file != NULL)
         (void)fclose(file);
