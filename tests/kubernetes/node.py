@@ -1,4 +1,4 @@
-"""Stands in for the kubelet and the cluster's DNS. A pod is a set of namespaces on an image's files."""
+"""Stands in for the kubelet. A pod is a set of namespaces on an image's files."""
 
 import base64
 import contextlib
@@ -13,19 +13,9 @@ import time
 import urllib.request
 
 from support import cell
-from support.containers import must
+from pod_network import PodNetwork
 
-GATEWAY = "10.0.0.1"
-DOMAIN = "default.svc.cluster.local"
 TURN_S = 0.4
-
-
-def make_network(folder):
-    """In this process's own namespaces."""
-    must(["sh", "-ec", f"ip link set lo up; ip link add pods address 02:00:00:00:00:01 up type bridge; "
-                       f"ip address add {GATEWAY}/24 dev pods"])
-    (folder / "resolv.conf").write_text(f"nameserver {GATEWAY}\nsearch {DOMAIN} cluster.local\noptions ndots:5\n")
-    must(["mount", "--bind", folder / "resolv.conf", "/etc/resolv.conf"])
 
 
 def project(folder, files, mode, group):
@@ -101,9 +91,10 @@ class Pod:
         self.failures = self.failures + 1 if self.has_started and not self.passes("liveness") else 0
         assert self.failures * TURN_S < self.container["livenessProbe"]["periodSeconds"], f"{self.name} is not live"
         ready = self.has_started and self.passes("readiness")
+        now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         if ready != self.ready and self.node.cluster.ask("PATCH", f"/pods/{self.name}/status", {
                 "metadata": {"uid": self.uid},
-                "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready)}]}}):
+                "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]}}):
             self.ready = ready
 
     def stop(self, how=signal.SIGTERM):
@@ -115,8 +106,9 @@ class Pod:
 class Node(contextlib.ExitStack):
     """Plays hold `lock` to keep it from acting."""
 
-    def __init__(self, cluster, folder, images):
+    def __init__(self, cluster, folder, images, cache_s=0):
         super().__init__()
+        self.cache_s = cache_s
         self.cluster, self.folder, self.images = cluster, pathlib.Path(folder), images
         self.pods, self.numbers, self.lock = {}, itertools.count(2), threading.Lock()
         self.wanted_numbers, self.rates = {}, {}  # by the name of a pod, for its next start
@@ -125,11 +117,7 @@ class Node(contextlib.ExitStack):
         self.failure = None
 
     def __enter__(self):
-        (self.folder / "hosts").touch()
-        self.dns = self.enter_context(cell.Running([
-            "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--address=/#/",
-            f"--addn-hosts={self.folder}/hosts"]))
-        cell.until(lambda: "read " in self.dns.complained(), 10, "dnsmasq runs")
+        self.network = self.enter_context(PodNetwork(self.folder, self.cache_s))
         over = threading.Event()
 
         def run():
@@ -183,14 +171,11 @@ class Node(contextlib.ExitStack):
         self.publish(objects["services"])
 
     def publish(self, services):
-        """A name keeps its old address until the new one is due. The clients' Service is a name of all ready pods."""
+        """A name keeps its old address until the new one is due."""
         for pod in self.pods.values():
             service = services.get(pod.spec["subdomain"], {"spec": {}})["spec"]
             if (pod.ready or service.get("publishNotReadyAddresses")) and time.monotonic() > pod.began + self.names_late_s:
                 self.names[f"{pod.spec['hostname']}.{pod.spec['subdomain']}"] = pod.address
-        lines = [*self.names.items(), *((name, pod.address) for pod in self.pods.values() if pod.ready
-                                        for name, s in services.items() if "selector" in s["spec"] and s["spec"]["clusterIP"] != "None")]
-        text = "".join(f"{address} {name}.{DOMAIN}\n" for name, address in lines)
-        if text != (self.folder / "hosts").read_text():
-            (self.folder / "hosts").write_text(text)
-            self.dns.process.send_signal(signal.SIGHUP)
+        virtual = {name: s["spec"]["clusterIP"] for name, s in services.items() if "selector" in s["spec"] and s["spec"]["clusterIP"] != "None"}
+        self.network.route([pod.address for pod in self.pods.values() if pod.ready])
+        self.network.publish(self.names | virtual)

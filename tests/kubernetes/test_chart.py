@@ -8,19 +8,22 @@ import re
 import shlex
 import signal
 import tempfile
+import time
 import unittest
 
 import yaml
 
-from support import cell, release
+from support import cell, manual, release
 from support.containers import must
 import node
+import pod_network
 from cluster import Cluster
 
 CHART = os.path.join(cell.ROOT, "tools/container/chart")
 OLD_CHART = os.path.join(release.V0_4.tree, "tools/container/chart")
 IMAGE = "registry.example/coord"
 WAIT_S = 40
+DNS_CACHE_S = 30
 
 
 class Plays(unittest.TestCase):
@@ -34,18 +37,23 @@ class Plays(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         top = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-kubernetes-")))
-        node.make_network(top)
+        pod_network.make_bridge(top)
         (top / "storage.conf").write_text(f'[storage]\ndriver = "vfs"\nrunroot = "{top}/run"\ngraphroot = "{top}/images"\n')
         os.environ.update(CONTAINERS_STORAGE_CONF=str(top / "storage.conf"), COORD_ENDPOINTS="coord:7400")
-        release.V0_3.build()
-        release.V0_4.build()
-        program, tag = cls.documented("Containers and Kubernetes")[0].split()
-        cls.images = {}
-        for name, programs in (tag, cell.BIN), (f"{IMAGE}:0.3.0", release.V0_3.bin), (f"{IMAGE}:0.4.0", release.V0_4.bin):
-            must([program, name, "--engine", "buildah", "--build", os.path.dirname(programs)])
-            cls.images[name] = must(["buildah", "mount", must(["buildah", "from", "--pull-never", name]).strip()]).strip()
-        cls.images[f"{IMAGE}:NEW"] = cls.images[tag]
+        cls.builder, tag = cls.documented("Containers and Kubernetes")[0].split()
+        cls.images = dict.fromkeys((tag, f"{IMAGE}:NEW"), cls.build_image(tag, cell.BIN))
         cls.cluster = cls.enterClassContext(Cluster(top))
+
+    @classmethod
+    def build_image(cls, name, programs):
+        """Returns the folder with its files."""
+        must([cls.builder, name, "--engine", "buildah", "--build", os.path.dirname(programs)])
+        return must(["buildah", "mount", must(["buildah", "from", "--pull-never", name]).strip()]).strip()
+
+    def add_image(self, old):
+        old.build()
+        name = f"{IMAGE}:{old.version}.0"
+        self.images[name] = self.build_image(name, old.bin)
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -53,8 +61,9 @@ class Plays(unittest.TestCase):
         os.symlink(os.path.join(cell.ROOT, "tools"), "tools")
         os.environ.pop("COORD_TLS", None)
         self.addCleanup(self.sh, "helm uninstall --ignore-not-found coord; kubectl delete pods,pvc,secrets --all")
-        self.node = self.enterContext(node.Node(self.cluster, self.folder, self.images))
-        self.holder = None
+        self.cache_s = DNS_CACHE_S if "cached_dns" in self.id() else 0
+        self.node = self.enterContext(node.Node(self.cluster, self.folder, self.images, self.cache_s))
+        self.holder, self.names = None, {}
 
     def tearDown(self):
         for log in sorted(self.folder.glob("*.log")):
@@ -65,10 +74,14 @@ class Plays(unittest.TestCase):
         if found := re.match(r"kubectl exec (?:-i )?(\S+) --", line):
             self.until(lambda: found[1] in self.node.pods and self.node.pods[found[1]].has_started, "the pod runs")
             line = shlex.join(self.node.pods[found[1]].inside()) + line[found.end():]
-        return must(["sh", "-ec", line], WAIT_S)
+        if line.startswith(("helm install", "helm upgrade")) and not self.cache_s:
+            line += " --set minReadySeconds=0"  # nothing is cached, so the pause would only cost time
+        return must(["sh", "-ec", line], WAIT_S + 10 * self.cache_s)
 
     def follow(self, heading, installing=""):
         for line in self.documented(heading):
+            for shown, real in self.names.items():
+                line = line.replace(shown, real)
             self.sh(f"{line} {installing}" if line.startswith("helm install") else line)
 
     def upgrade(self, values):
@@ -119,8 +132,65 @@ class Plays(unittest.TestCase):
         for option in "--set", "--set-json", "--set-string":
             self.assertIn('"coord:20261228"', self.sh(f"helm template {CHART} {option} image.tag=20261228"))
         self.assertIn("checkpoint_bytes = 33554432\n", self.sh(f"helm template {CHART} --set-json settings.checkpoint_bytes=33554432"))
-        for wrong in "replicas=4", "founding=always", "founding=backup", "cell=7", "settings.seat=1", "tls.mode=always":
+        for wrong in "replicas=4", "founding=always", "founding=backup", "cell=7", "settings.seat=1", "tls.mode=always", "minReadySeconds=35s":
             self.assertIn(wrong.split("=")[0].split(".")[-1], cell.run(["helm", "template", CHART, "--set", wrong]).stderr)
+
+    def test_only_a_number_changes_the_pause_between_pods(self):
+        for given, seconds in ("null", 35), ('""', 35), ("0", 0), ("65", 65), ('"65"', 65):
+            self.assertIn(f"minReadySeconds: {seconds}\n", self.sh(f"helm template {CHART} --set-json 'minReadySeconds={given}'"))
+
+    def test_the_manuals_pods_pass_the_level_restricted(self):
+        self.sh("kubectl label namespace default pod-security.kubernetes.io/warn=restricted")
+        pods = [block.text for page in pathlib.Path(cell.ROOT, "docs").rglob("*.md") for block in manual.blocks(page)
+                if block.language == "yaml" and "containers:" in block.text]
+        self.assertGreaterEqual(len(pods), 2)
+        for text in pods:
+            must("kubectl apply --dry-run=server --validate=strict --warnings-as-errors -f -".split(), input=text)
+
+    def start_jobs(self, replicas, values=""):
+        self.names = {"=5": f"={replicas}", "4 3 2 1 0": " ".join(map(str, reversed(range(replicas))))}
+        self.follow("Install", f"--set replicas={replicas}{values}")
+        self.settle(replicas)
+        self.node.names_late_s = 2  # the others look a stopped pod up before it has its new address
+        jobs = [self.enterContext(cell.Running([cell.COORDCTL, "lock", f"/job{n}", "--", "sh", "-c", "echo runs; exec sleep 1d"]))
+                for n in range(10)]
+        for job in jobs:
+            job.line()
+        self.follow("Drains")
+        return lambda: [job.complained() for job in jobs if job.process.poll() is not None]
+
+    def roll_out(self, number):
+        """With Helm's default timeout, as in the lines of earlier manuals."""
+        before, began = {pod.uid for pod in self.node.pods.values()}, time.monotonic()
+        self.upgrade(f"podAnnotations.rollout=n{number} --wait")
+        print(f"rollout {number} of {len(before)} pods: Helm took {time.monotonic() - began:.0f} s", flush=True)
+        self.follow("Drains")
+        self.assertFalse(before & {pod.uid for pod in self.node.pods.values()})
+
+    def rollouts(self, replicas, count):
+        ended = self.start_jobs(replicas)
+        for number in range(cell.sized(1, count)):
+            self.roll_out(number)
+            self.assertEqual(ended(), [])
+
+    def test_rollouts_of_three_pods_under_cached_dns_end_no_job(self):
+        self.rollouts(3, 6)
+
+    def test_rollouts_of_five_pods_under_cached_dns_end_no_job(self):
+        self.rollouts(5, 4)
+
+    def test_rollouts_without_the_pause_under_cached_dns_end_jobs(self):
+        ended = self.start_jobs(3, ",minReadySeconds=0")
+        for number in range(6):  # the outcome of each depends on which pod leads
+            self.roll_out(number)
+            if ended():
+                return
+        self.fail("the cache does no harm, so the other rollouts prove nothing")
+
+    def test_restarts_by_hand_under_cached_dns_end_no_job(self):
+        ended = self.start_jobs(3)
+        self.follow("Before Kubernetes 1.34")
+        self.assertEqual(({pod.container["image"] for pod in self.node.pods.values()}, ended()), ({f"{IMAGE}:NEW"}, []))
 
     def test_a_lock_is_held_through_a_secured_cells_life(self):
         self.follow("TLS")
@@ -167,6 +237,7 @@ class Plays(unittest.TestCase):
                   "--cell", cell.CELL_ID, "--members", members])
             must(["chown", "-R", "%d:%d" % pod.user, data])
             return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
+        self.add_image(release.V0_3)
         self.node.command_of = command_of
         self.sh(f"helm install coord {CHART} --set image.repository={IMAGE},image.tag=0.3.0,cell={cell.CELL_ID} --wait")
         self.hold()
@@ -204,6 +275,7 @@ class Plays(unittest.TestCase):
         self.settle(3)
 
     def test_an_installation_of_the_last_chart_keeps_its_names_and_volumes(self):
+        self.add_image(release.V0_4)
         self.sh(f"helm install coord {OLD_CHART} --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
         self.hold()
         objects = "kubectl get statefulsets,services,configmaps,pvc,pdb -o jsonpath={..uid}"

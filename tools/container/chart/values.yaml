@@ -43,6 +43,8 @@ podSecurityContext: {}
 # fullnameOverride, RELEASE, or RELEASE-coord as a dependency. Never change it: another name gets empty volumes.
 objectName: ""
 fullnameOverride: ""
+# A rolling update waits this long after each pod. It must exceed the time for which DNS caches keep a pod's old address.
+minReadySeconds: 35
 upgradeUnready: false  # let an upgrade restart pods while another is not ready
 clusterDomain: cluster.local
 

@@ -95,6 +95,11 @@ labels:
 {{- .Values.minNodes | default (ternary 1 3 $mayBeFewer) }}
 {{- end }}
 
+{{/* CoreDNS caches an address for 30 s. Unlike the other empty values, 0 does not mean the default. */}}
+{{- define "coord.minReadySeconds" -}}
+{{ .Values.minReadySeconds | default (ternary 0 35 (eq (toString .Values.minReadySeconds) "0")) | int }}
+{{- end }}
+
 {{/* The settings that a server reads only at its start. A change restarts the pods. */}}
 {{- define "coord.settings" -}}
 {{- $own := dict "cell" (include "coord.cell" .) "listen" "0.0.0.0:7400" "metrics_listen" "0.0.0.0:7480" }}

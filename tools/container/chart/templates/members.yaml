@@ -22,6 +22,7 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "coord.name" . }}-members
   podManagementPolicy: Parallel  # no pod is ready alone
+  minReadySeconds: {{ include "coord.minReadySeconds" . }}
   selector:
     matchLabels:
       {{- include "coord.selector" . | nindent 6 }}
