@@ -1,6 +1,6 @@
 /* writer.c - writes for as long as it may, and says what was acknowledged.
  *
- *   writer PREFIX SECONDS
+ *   writer PREFIX SECONDS [BYTES]
  *
  * Puts its number into PREFIX/<number>, one after the other through one session,
  * and prints, when the cell has answered,
@@ -8,6 +8,7 @@
  *   ack NUMBER MILLISECONDS      how long after the one before
  *   maybe NUMBER ERROR           nobody knows whether it was applied
  *
+ * With BYTES, it pads each value with x to that length.
  * A kill in between loses nothing that was printed. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
@@ -15,7 +16,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { DEADLINE_MS = 20000, PATH_BYTES = 256 };
+enum { DEADLINE_MS = 20000, PATH_BYTES = 256, CONTENT_BYTES_MAX = 16384 };
 
 static int64_t now_ms(void)
 {
@@ -33,8 +34,9 @@ static int fail(const char *what, coord_error error)
 int main(int argc, char **argv)
 {
     const char *endpoints = getenv("COORD_ENDPOINTS");
-    if (argc != 3 || endpoints == NULL) {
-        fputs("usage: COORD_ENDPOINTS=... writer PREFIX SECONDS\n", stderr);
+    long padded = argc == 4 ? strtol(argv[3], NULL, 10) : 0;
+    if (argc < 3 || argc > 4 || padded > CONTENT_BYTES_MAX || endpoints == NULL) {
+        fputs("usage: COORD_ENDPOINTS=... writer PREFIX SECONDS [BYTES]\n", stderr);
         return 2;
     }
     coord_client *client;
@@ -51,9 +53,11 @@ int main(int argc, char **argv)
     int64_t end_ms = now_ms() + 1000 * strtol(argv[2], NULL, 10);
     int64_t last_ms = now_ms();
     for (long number = 1; now_ms() < end_ms; number++) {
-        char path[PATH_BYTES], content[32];
+        char path[PATH_BYTES], content[CONTENT_BYTES_MAX];
         snprintf(path, sizeof(path), "%s/%ld", argv[1], number);
         int length = snprintf(content, sizeof(content), "%ld", number);
+        while (length < padded)
+            content[length++] = 'x';
         error = coord_set(session, path, content, (size_t)length, &options, DEADLINE_MS, NULL);
         int64_t at_ms = now_ms();
         if (error == COORD_OK)
