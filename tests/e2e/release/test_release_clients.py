@@ -25,7 +25,7 @@ JVM = tuple("-J" + option for option in clients.SHORT_LIVED_JVM)
 
 
 class Client:
-    OLD = release.V0_8
+    OLD = release.V0_9
 
     def setUp(self):
         """`top` has the release's programs and tests, and this tree's libraries."""
@@ -132,7 +132,7 @@ class JavaScript(Client, unittest.TestCase):
                 self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
 
 
-@cell.full_only  # all that 0.6 and 0.7 declared is also in 0.8
+@cell.full_only  # all that 0.6 to 0.8 declared is also in 0.9
 class GoOf06(Go):
     OLD = release.V0_6
 
@@ -160,6 +160,21 @@ class JavaOf07(Java):
 @cell.full_only
 class JavaScriptOf07(JavaScript):
     OLD = release.V0_7
+
+
+@cell.full_only
+class GoOf08(Go):
+    OLD = release.V0_8
+
+
+@cell.full_only
+class JavaOf08(Java):
+    OLD = release.V0_8
+
+
+@cell.full_only
+class JavaScriptOf08(JavaScript):
+    OLD = release.V0_8
 
 
 if __name__ == "__main__":

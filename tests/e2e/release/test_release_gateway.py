@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The gateway's state file carries its claims through an upgrade from release 0.7 or 0.8, and back. The file is valid for one boot,
+"""The gateway's state file carries its claims through an upgrade from release 0.7 or later, and back. The file is valid for one boot,
 so the test cannot use a stored copy."""
 
 import signal
@@ -33,6 +33,10 @@ class StateFileOf07(unittest.TestCase):
 
 class StateFileOf08(StateFileOf07):
     OLD = release.V0_8
+
+
+class StateFileOf09(StateFileOf07):
+    OLD = release.V0_9
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The programs of release 0.8 and of this tree read each other's records of scheduled jobs."""
+"""The programs of releases 0.8 and 0.9 and of this tree read each other's records of scheduled jobs."""
 
 import sys
 from datetime import UTC, datetime, timedelta
@@ -7,7 +7,6 @@ from datetime import UTC, datetime, timedelta
 from support import cell, release
 from support.schedules import PRINT_TICK, Scene
 
-OLD = release.V0_8
 MEMBERS = ["tick", "called", "finished", "host"]
 DAY = timedelta(days=1)
 PYTHON = """import coord, datetime, sys
@@ -18,20 +17,22 @@ with coord.connect() as cell:
 class Records(Scene):
     """The old programs have the real clock, so the daily schedule has its tick in the minute before the test."""
 
+    OLD = release.V0_8
+
     def setUp(self):
-        OLD.build()
+        self.OLD.build()
         super().setUp()
         self.tick = datetime.now(UTC).replace(second=0, microsecond=0)
         self.daily = f"--once-at={self.tick.minute} {self.tick.hour} * * *"
         self.set_clock(datetime.now())
 
     def prints(self, *command):
-        done = cell.run(command, env={**self.environment, "PYTHONPATH": OLD.bin + "/../python"})
+        done = cell.run(command, env={**self.environment, "PYTHONPATH": self.OLD.bin + "/../python"})
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return bool(done.stdout)
 
     def old_call(self, option):
-        return self.prints(OLD.coordctl, "lock", option, self.path, "--", "sh", "-c", PRINT_TICK)
+        return self.prints(self.OLD.coordctl, "lock", option, self.path, "--", "sh", "-c", PRINT_TICK)
 
     def old_coordctl(self):
         return self.old_call("--once-per=1d")
@@ -70,6 +71,26 @@ class Records(Scene):
             self.assertTrue(self.ran(self.daily, at=self.tick - DAY))
             self.assertTrue(self.ran(option, at=self.tick))
             self.assertEqual((list(self.record()), self.old_call(option)), (MEMBERS, False))
+
+
+class RecordsOf09(Records):
+    OLD = release.V0_9
+
+    def old_listing(self):
+        return cell.run([self.OLD.coordctl, "job", "ls", self.path], env=self.environment).stdout
+
+    def test_this_tree_continues_an_old_record_with_a_cron_schedule(self):
+        self.assertTrue(self.old_call(self.daily))
+        written = self.record()
+        self.assertEqual((self.ran(self.daily), self.state(), self.record()), ("", "ok", written))
+        self.assertTrue(self.ran(self.daily, at=self.tick + DAY))
+
+    def test_the_old_program_lists_and_continues_a_record_with_a_cron_schedule(self):
+        self.assertEqual(self.call(self.daily, at=self.tick, script="exit 3").returncode, 3)
+        self.assertIn("failed", self.old_listing())
+        self.assertEqual(
+            (self.old_call(self.daily), self.old_call(self.daily), self.ran(self.daily)), (True, False, "")
+        )
 
 
 if __name__ == "__main__":

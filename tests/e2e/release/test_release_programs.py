@@ -346,6 +346,11 @@ class InterfacesOf08(InterfacesOf03):
     COUNTS = {"functions": 203, "commands": 70, "options": 61, "exit codes": 20}
 
 
+class InterfacesOf09(InterfacesOf03):
+    OLD = release.V0_9
+    COUNTS = {"functions": 205, "commands": 72, "options": 61, "exit codes": 20}
+
+
 class Programs:
     """Each of these is one of (servers, program): both old; then one or both new."""
 
@@ -450,12 +455,12 @@ class ProgramsOf03(Programs, unittest.TestCase):
     PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
 
 
-@cell.full_only  # the programs of 0.3 and 0.8 are enough for the long tier
+@cell.full_only  # the programs of 0.3 and 0.9 are enough for the long tier
 class ProgramsOf04(ProgramsOf03):
     OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
 
 
-@cell.full_only  # 0.8 has the same feature level, and all these commands
+@cell.full_only  # 0.9 has the same feature level, and all these commands
 class ProgramsOf05(ProgramsOf03):
     OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
 
@@ -470,8 +475,13 @@ class ProgramsOf07(ProgramsOf03):
     OLD, COMMANDS = release.V0_7, ProgramsOf06.COMMANDS
 
 
+@cell.full_only
 class ProgramsOf08(ProgramsOf03):
     OLD, COMMANDS = release.V0_8, ProgramsOf06.COMMANDS
+
+
+class ProgramsOf09(ProgramsOf03):
+    OLD, COMMANDS = release.V0_9, ProgramsOf06.COMMANDS
 
 
 if __name__ == "__main__":
