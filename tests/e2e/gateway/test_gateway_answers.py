@@ -229,6 +229,12 @@ class Deployments(unittest.TestCase):
             gateway.line()
             cell.until(lambda: self.status(port, probe["path"]) == 200, 20, "the probe succeeds")
             self.assertEqual(self.status(port, "/v1/children/"), 401)
+            self.assertEqual(self.status(port, "/v1/children/", Authorization="Bearer secret"), 200)
+            if not pathlib.Path("/proc/net/if_inet6").read_text():
+                self.skipTest("this machine has no IPv6 address")
+            with contextlib.closing(http.client.HTTPConnection("::1", port)) as kubelet:
+                kubelet.request("GET", probe["path"], headers={"Host": f"[2001:db8::7]:{port}"})
+                self.assertEqual(kubelet.getresponse().status, 200)
 
 
 if __name__ == "__main__":
