@@ -140,6 +140,8 @@ int page_cache_reload(int fd)
     if (about.st_size == 0)
         return 0;
     int error = sync_and_drop(fd, about.st_size);
+    if (error != 0) /* Linux reports the failed write of an earlier process once */
+        error = sync_and_drop(fd, about.st_size);
     if (error == 0)
         error = evict_rest(fd, about.st_size);
     if (error == 0)

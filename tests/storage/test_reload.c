@@ -97,7 +97,7 @@ static void test_reload__the_facts_of_an_epoch_are_those_of_the_disk(void)
 
     fixture_make(&f);
     CU_ASSERT_EQUAL(epoch_file_write(f.directory, 7, &facts, NULL, 0), STORE_OK);
-    is_unwritten = true;
+    fails_sync = is_unwritten = true; /* no process has been told of the failed write yet */
     CU_ASSERT_EQUAL(epoch_file_reload(f.directory, 7, NULL, 0), STORE_OK);
     epoch_file_read(f.directory, 7, &facts);
     CU_ASSERT_FALSE(facts.founded);
