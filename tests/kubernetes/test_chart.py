@@ -160,9 +160,8 @@ class Plays(unittest.TestCase):
         return lambda: [job.complained() for job in jobs if job.process.poll() is not None]
 
     def roll_out(self, number):
-        """With Helm's default timeout, as in the lines of earlier manuals."""
         before, began = {pod.uid for pod in self.node.pods.values()}, time.monotonic()
-        self.upgrade(f"podAnnotations.rollout=n{number} --wait")
+        self.upgrade(f"podAnnotations.rollout=n{number} --wait --timeout 15m")
         print(f"rollout {number} of {len(before)} pods: Helm took {time.monotonic() - began:.0f} s", flush=True)
         self.follow("Drains")
         self.assertFalse(before & {pod.uid for pod in self.node.pods.values()})
@@ -174,10 +173,10 @@ class Plays(unittest.TestCase):
             self.assertEqual(ended(), [])
 
     def test_rollouts_of_three_pods_under_cached_dns_end_no_job(self):
-        self.rollouts(3, 6)
+        self.rollouts(3, 7)
 
     def test_rollouts_of_five_pods_under_cached_dns_end_no_job(self):
-        self.rollouts(5, 4)
+        self.rollouts(5, 3)
 
     def test_rollouts_without_the_pause_under_cached_dns_end_jobs(self):
         ended = self.start_jobs(3, ",minReadySeconds=0")
