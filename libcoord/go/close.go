@@ -27,7 +27,6 @@ func (c *Cell) Close() {
 	}
 	c.mu.Unlock()
 	c.transport.CloseIdleConnections()
-	c.direct.closeIdle()
 }
 
 // untilClose runs call with a context that also ends at Close.
