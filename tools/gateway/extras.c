@@ -7,7 +7,7 @@
 enum {
     QUOTA_FRESH_MS = 1000,          /* a busy gateway reads its quota this often */
     QUOTA_FRESH_MS_METERED = 10000, /* the same if each read counts towards a rate quota */
-    QUOTA_POLL_MS = 5000,           /* the same for an idle gateway with a lasting session */
+    QUOTA_POLL_MS = 5000,           /* the same while it only uses the sessions that it has */
     SCARCE_MS = 10000,              /* after a refusal, no session lasts for this long */
     RETRIES_MAX = 4,                /* of one request; its client then gets the refusal */
 };

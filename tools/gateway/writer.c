@@ -2,8 +2,8 @@
  * session, so in one session each caller's read would wait for all other callers' writes.
  *
  * A read still sees every write that was answered before it began, because reads are linearizable
- * across sessions. The first write opens the session. It is an extra one (extras.h), and without it
- * writes use the main session. */
+ * across sessions. A write opens the session, and a pause of the writes closes it. It is an extra
+ * one (extras.h), and without it writes use the main session. */
 #include <string.h>
 
 #include "tools/gateway/extras.h"
@@ -11,6 +11,7 @@
 
 enum {
     TTL_MS = 12000,
+    IDLE_MS = 5000,   /* without a write; then other processes get its part of the quota */
     REOPEN_MS = 1000, /* after a failure to open the session */
     /* Writes wait at most this part of the deadline for the session to open or close. */
     PATIENCE_DIVISOR = 4,
@@ -22,6 +23,7 @@ static coord_session *session; /* owned while the state is OPEN */
 static uint32_t slot;          /* in the state file */
 static int64_t reopen_ms;
 static struct wakeup patience; /* it is set while writes wait for a change of the state */
+static struct wakeup idle;     /* it is set while the open session has nothing to do */
 
 static bool is_recalled(void)
 {
@@ -38,6 +40,13 @@ static void hold_writes(void)
 {
     patience.fire = on_patience;
     wakeup_set(&patience, loop_now_ms() + gateway.deadline_ms / PATIENCE_DIVISOR);
+}
+
+static void on_idle(void *context)
+{
+    (void)context;
+    CHECK(state == OPEN);
+    extra_close(&extra);
 }
 
 static void on_closed(void *context, const coord_result *r)
@@ -98,6 +107,7 @@ coord_session *writer_session(coord_session *main_session)
 {
     if (state == ABSENT && loop_now_ms() >= reopen_ms && extras_have_room())
         open_session();
+    wakeup_cancel(&idle);
     if (state == OPEN && !is_recalled())
         return coord_session_safe_ms(session) > 0 ? session : NULL;
     /* A recalled session closes only when no write is in flight. */
@@ -110,8 +120,15 @@ void writer_settle(bool has_writes_in_flight)
         return;
     if (coord_session_state_now(session) == COORD_SESSION_EXPIRED)
         extra_close(&extra);
-    if (!is_recalled() || has_writes_in_flight)
+    if (has_writes_in_flight)
         return;
+    if (!is_recalled()) {
+        idle.fire = on_idle;
+        if (idle.number == 0)
+            wakeup_set(&idle, loop_now_ms() + IDLE_MS);
+        return;
+    }
+    wakeup_cancel(&idle);
     state = CLOSING;
     if (coord_session_close_async(session, gateway.deadline_ms, on_closed, NULL) != COORD_OK)
         on_closed(NULL, NULL);

@@ -210,16 +210,30 @@ class Quota(Scene):
     def test_so_does_a_kept_lock_whose_second_session_is_refused(self):
         self.keeps_at(4)
 
+    def write_until_one_session_is_left(self, g):
+        def is_left():
+            g.ask("PUT", "/v1/nodes/setting", b"1").expect(200)
+            return len(self.sessions()) == 1
+
+        cell.until(is_left, 20, "only the main session is left")
+
     def test_half_of_a_quota_is_left_to_other_processes(self):
         self.limit(3)
-        self.with_extras()
-        cell.until(lambda: len(self.sessions()) == 1, 10, "only the main session is left")
+        self.write_until_one_session_is_left(self.with_extras())
         self.gateway().hold("/other", **TRY)
 
-    def test_an_idle_gateway_notices_a_new_quota(self):
-        self.with_extras()
+    def test_a_gateway_that_only_writes_notices_a_new_quota(self):
+        g = self.with_extras()
         self.limit(3)
-        cell.until(lambda: len(self.sessions()) == 1, 20, "only the main session is left")
+        self.write_until_one_session_is_left(g)
+
+    def test_an_idle_gateway_gives_back_all_extra_sessions(self):
+        self.limit(100)
+        g = self.with_extras()
+        for _ in range(2):
+            cell.until(lambda: len(self.sessions()) == 1, 20, "only the main session is left")
+            g.ask("PUT", "/v1/nodes/setting", b"2").expect(200)
+            self.assertEqual(len(self.sessions()), 2)
 
     def test_the_next_gateway_closes_the_spares_of_a_crashed_one_at_its_quota(self):
         g = self.with_extras()
