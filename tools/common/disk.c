@@ -40,6 +40,15 @@ bool disk_sync(int directory)
     return fsync(directory) == 0 || errno == EINVAL; /* some network file systems cannot */
 }
 
+bool disk_exceeds(int fd, size_t bytes_max)
+{
+    struct stat s;
+    if (fd < 0 || fstat(fd, &s) != 0 || !S_ISREG(s.st_mode))
+        return false;
+    off_t at = lseek(fd, 0, SEEK_CUR);
+    return at >= 0 && at < s.st_size && (uint64_t)(s.st_size - at) > bytes_max;
+}
+
 char *disk_read(struct place at, size_t bytes_max, size_t *ret_length)
 {
     return disk_drain(openat(at.directory, at.name, O_RDONLY | O_CLOEXEC), bytes_max, ret_length);
@@ -51,7 +60,8 @@ char *disk_drain(int fd, size_t bytes_max, size_t *ret_length)
     char *data = NULL;
     size_t length = 0, capacity = 0;
     ssize_t got = fd;
-    while (got >= 0 && length <= bytes_max) {
+    bool is_too_large = disk_exceeds(fd, bytes_max);
+    while (!is_too_large && got >= 0 && length <= bytes_max) {
         if (length == capacity) {
             capacity = 2 * capacity + FIRST_BYTES;
             data = memory_resize(data, capacity, 1);

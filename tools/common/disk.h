@@ -20,6 +20,8 @@ int disk_enter(struct place at);
 /* Accepts -1, and keeps errno. */
 void disk_close(int fd);
 bool disk_sync(int directory);
+/* Returns whether `fd` is a regular file that has more than bytes_max left to read. */
+bool disk_exceeds(int fd, size_t bytes_max);
 /* The content and a NUL, which the caller frees; NULL with EFBIG above bytes_max. */
 char *disk_read(struct place at, size_t bytes_max, size_t *ret_length);
 /* The same from a descriptor, which it closes. Accepts -1. */

@@ -206,22 +206,26 @@ static int pin_transients(const struct import *m)
     return code;
 }
 
+static int say_how_far(const struct import *m, size_t total, int code)
+{
+    return text_fail(code,
+                     "the cell confirmed %zu of %zu writes; the same command continues the import",
+                     m->written, total);
+}
+
 static int write_all(struct import *m)
 {
     size_t total = m->counts[CREATE] + m->counts[UPDATE];
     progress_begin(&m->progress, "import", PROGRESS_RECORDS);
     while (m->written < total) {
         int code = write_batch(m);
-        if (code != EXIT_DONE) {
-            text_message(
-                "the cell confirmed %zu of %zu writes; the same command continues the import",
-                m->written, total);
-            return code;
-        }
+        if (code != EXIT_DONE)
+            return say_how_far(m, total, code);
         progress_update(&m->progress, m->written, total);
     }
     progress_end(&m->progress);
-    return pin_transients(m);
+    int code = pin_transients(m);
+    return code == EXIT_DONE ? code : say_how_far(m, total, code);
 }
 
 static void report(const struct import *m)

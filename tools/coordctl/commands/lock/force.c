@@ -124,6 +124,8 @@ static int await_passing(struct cell *cell, const struct arguments *a, const cha
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, path, error);
     if (error == COORD_OK)
         say_what_became(a, path, before, now, stays == NULL);
+    else
+        text_message("%s: the lock is already revoked; only the wait for its release failed", path);
     if (stays != NULL) {
         text_message("%s: revoked, but session %" PRIu64
                      " has not released it yet; its lease will not be renewed",
@@ -293,7 +295,7 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     }
     if (error == COORD_OK)
         error = coord_session_kill(cell->session, id, a->deadline_ms);
-    bool ended = false;
+    bool is_killed = error == COORD_OK, ended = false;
     if (error == COORD_OK)
         error = await_end(cell, a, id, start_ms, &ended);
     if (error == COORD_OK && !ended)
@@ -301,6 +303,8 @@ static int kill_session(struct cell *cell, const struct arguments *a, uint64_t i
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, subject, error);
     if (error == COORD_OK)
         say_ended(a, id, &was->sessions[0], ended);
+    else if (is_killed)
+        text_message("%s: it is already killed; only the wait for its end failed", subject);
     if (error == COORD_OK && !ended) {
         text_message(
             "%s: killed, but it has not ended yet; it ends in %" PRIu64 "ms at the latest", subject,

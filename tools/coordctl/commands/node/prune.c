@@ -11,7 +11,7 @@ struct pruning {
     int64_t deadline_ms;
     coord_txn *txn; /* owned; NULL while no delete waits */
     size_t parts_count;
-    bool has_deleted;
+    size_t deleted_count;
 };
 
 /* These three return false after an error. */
@@ -20,8 +20,8 @@ static bool commit(struct pruning *p)
     bool ok = coord_txn_commit(p->txn, p->deadline_ms, NULL) == COORD_OK;
     coord_txn_free(p->txn);
     p->txn = NULL;
+    p->deleted_count += ok ? p->parts_count : 0;
     p->parts_count = 0;
-    p->has_deleted |= ok;
     return ok;
 }
 
@@ -59,11 +59,11 @@ static bool add_descendants(struct pruning *p, const char *path)
     return ok;
 }
 
-bool prune_tree(coord_session *session, const char *path, int64_t deadline_ms)
+size_t prune_tree(coord_session *session, const char *path, int64_t deadline_ms)
 {
     struct pruning p = {.session = session, .deadline_ms = deadline_ms};
     if (add_descendants(&p, path) && p.txn != NULL)
         (void)commit(&p);
     coord_txn_free(p.txn);
-    return p.has_deleted;
+    return p.deleted_count;
 }

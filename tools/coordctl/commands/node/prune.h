@@ -5,7 +5,7 @@
 #include <coord/coord.h>
 
 /* Deletes descendants in transactions, and stops silently at the first error: single deletes find
- * its node. True if it has deleted any. */
-bool prune_tree(coord_session *session, const char *path, int64_t deadline_ms);
+ * its node. Returns how many nodes it has deleted. */
+size_t prune_tree(coord_session *session, const char *path, int64_t deadline_ms);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -49,11 +50,12 @@ static char *read_input(size_t *ret_length)
     size_t length = 0;
     if (isatty(STDIN_FILENO))
         text_message("reading the value from the terminal; finish with Ctrl-D");
+    bool is_too_large = disk_exceeds(STDIN_FILENO, CONTENT_BYTES_MAX);
     for (;;) {
         content = memory_resize(content, length + READ_BYTES, 1);
-        size_t got = fread(content + length, 1, READ_BYTES, stdin);
+        size_t got = is_too_large ? 0 : fread(content + length, 1, READ_BYTES, stdin);
         length += got;
-        if (length > CONTENT_BYTES_MAX) {
+        if (is_too_large || length > CONTENT_BYTES_MAX) {
             text_message("standard input: more than %d bytes; the limit is %d", CONTENT_BYTES_MAX,
                          CONTENT_BYTES_TAKEN);
             break;
@@ -251,6 +253,7 @@ struct removal {
     const struct arguments *a;
     char **paths; /* owned, and each of them; a stack */
     size_t count, capacity;
+    size_t deleted_count; /* of the deletes that the cell has confirmed */
 };
 
 static void push(struct removal *r, char *path)
@@ -265,7 +268,9 @@ static void push(struct removal *r, char *path)
 /* Or deletes some of them at once, and sets *pruned. */
 static coord_error push_children(struct removal *r, const char *path, bool *pruned)
 {
-    *pruned = prune_tree(r->cell->session, path, r->a->deadline_ms);
+    size_t pruned_count = prune_tree(r->cell->session, path, r->a->deadline_ms);
+    r->deleted_count += pruned_count;
+    *pruned = pruned_count > 0;
     if (*pruned)
         return COORD_OK;
     /* One page at a time: when these are gone the node is met again. */
@@ -289,6 +294,7 @@ static int remove_all(struct removal *r)
         coord_write_options options = COORD_WRITE_OPTIONS_INIT;
         options.if_content_generation = is_first ? option_number(r->a, &option_if_gen) : 0;
         coord_error error = coord_delete(r->cell->session, path, &options, r->a->deadline_ms);
+        r->deleted_count += error == COORD_OK;
         if (error == COORD_ERR_NOT_EMPTY && option_is_set(r->a, &option_remove_all)) {
             error = push_children(r, path, &pruned);
         } else if (error == COORD_OK || (error == COORD_ERR_NO_NODE && !is_first)) {
@@ -318,6 +324,9 @@ static int node_remove(struct cell *cell, const struct arguments *a)
     struct removal r = {.cell = cell, .a = a};
     push(&r, memory_join(a->operands[0], "", ""));
     code = remove_all(&r);
+    if (code != EXIT_DONE && r.deleted_count > 0)
+        text_message("%s: rm -r is not atomic, and has already deleted %zu node%s below it",
+                     a->operands[0], r.deleted_count, r.deleted_count == 1 ? "" : "s");
     while (r.count > 0)
         free(r.paths[--r.count]);
     free(r.paths);
@@ -329,8 +338,9 @@ static const struct command rows[] = {
      .summary = "replace the content of a node",
      .details = "Creates a missing node, except with --if-gen. Without VALUE, or with -, reads\n"
                 "the content from standard input. Write a VALUE that starts with - after --.\n"
-                "With -o raw, prints the new generation.\n",
-     .example = "put --parents /app/config 'colour=blue'",
+                "With -o raw, prints the new generation.\n"
+                "The shell removes quotes as sh does, so put JSON between single quotes.\n",
+     .example = "put --parents /app/config '{\"colour\":\"blue\"}'",
      .form = {.operands = "PATH [VALUE|-]",
               .operands_min = 1,
               .operands_max = 2,
