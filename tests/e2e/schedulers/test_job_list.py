@@ -17,6 +17,37 @@ from support.schedules import NIGHTLY, Scene
 HOST = socket.gethostname()
 
 
+class Epochs(unittest.TestCase):
+    def setUp(self):
+        self.cell = self.enterContext(cell.Cell(1))
+        self.cell.ok("lock", "--once-at=@yearly", "/jobs/shop/report", "--", "true")
+
+    def begin_epoch(self):
+        (server,), backup = self.cell.servers, self.cell.top + "/backup"
+        self.cell.ok("backup", backup)
+        server.kill()
+        shutil.rmtree(server.directory)
+        options = "--dir", server.directory, "--address", server.address, "--clone", "copy"
+        cell.run([cell.COORDD, "restore", *options, backup], check=True)
+        self.cell.start()
+
+    def paths(self):
+        return [job["path"] for job in self.cell.json("job", "ls")["jobs"]]
+
+    def test_a_new_epoch_turns_no_folder_into_a_job(self):
+        self.cell.ok("mkdir", "/jobs/empty")
+        self.cell.ok("mkdir", "/jobs/failing")
+        self.begin_epoch()
+        self.assertEqual(self.paths(), ["/jobs/shop/report"])
+        self.cell.ctl("lock", "--once-per=1d", "/jobs/failing", "--", "false")
+        self.assertEqual(self.paths(), ["/jobs/failing", "/jobs/shop/report"])
+
+    def test_nor_does_an_epoch_with_a_paused_job(self):
+        self.cell.ok("lock", "--keep=1h", "/jobs/paused")
+        self.begin_epoch()
+        self.assertEqual(self.paths(), ["/jobs/paused", "/jobs/shop/report"])
+
+
 class States(Scene):
     def test_a_missed_run_is_overdue_after_the_grace_time(self):
         self.ran(NIGHTLY)
