@@ -527,3 +527,24 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]
+
+  - name: the machine that lists the jobs dies
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_trouble{path="/jobs/a"}', values: 1+0x3 stale}
+      - {series: 'coord_job_list_timestamp_seconds{path="/jobs"}', values: 0+60x3 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]
+
+  - name: a relay without a leader dies
+    interval: 1m
+    input_series:
+      - {series: 'coord_zookeeper_has_leader{job="coord-relays",instance="a"}', values: 0+0x3 stale}
+      - {series: 'up{job="coord-relays",instance="a"}', values: 1+0x3 0+0x17}
+      - {series: 'up{job="coord-relays",instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordServerDown"}', value: 1}]
