@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// A step of a scheduled job is repeated so long, unless the lock is lost before.
+// A step of a scheduled job is repeated for at most the ttl and this time. No
+// session outlives a longer outage.
 const stepPatience = time.Minute
 
 // Once runs a scheduled job. It calls work under the lock of path, unless a
@@ -53,6 +54,7 @@ func (c *Cell) once(ctx context.Context, path, name string, ms int64, work func(
 	if err != nil {
 		return false, err
 	}
+	caller := ctx
 	settled := false // the tick is skipped or recorded, so a later loss does not matter
 	_, err = cl.hold(ctx, func(ctx context.Context, g Grant) error {
 		tick, err := j.check(ctx, g, name, ms)
@@ -70,7 +72,8 @@ func (c *Cell) once(ctx context.Context, path, name string, ms int64, work func(
 			return err
 		}
 		// The work has finished, so the end of ctx must not prevent the record.
-		_, err = j.step(context.Background(), g, "record", "tick_ms", tick, http.StatusNoContent)
+		_, err = j.step(context.Background(), g, "record", "tick_ms", tick, http.StatusNoContent,
+			func() error { return recordStopped(caller, g) })
 		settled = err == nil
 		return err
 	})
@@ -88,6 +91,16 @@ func stopped(ctx context.Context, g Grant) error {
 	return ctx.Err()
 }
 
+// recordStopped returns why the record of finished work is given up, or nil.
+// The session may outlive a silence, and the cell refuses the record if it has not.
+func recordStopped(caller context.Context, g Grant) error {
+	_, loss := g.lease.state()
+	if loss == nil || caller.Err() == nil && (loss.Reason == CellSilent || loss.Reason == GatewaySilent) {
+		return nil
+	}
+	return loss
+}
+
 // A job makes the requests of one call of Once. The gateway decides which tick is due.
 type job struct {
 	cell   *Cell
@@ -96,7 +109,7 @@ type job struct {
 
 // check returns the tick that is due, or 0.
 func (j job) check(ctx context.Context, g Grant, name string, ms int64) (int64, error) {
-	res, err := j.step(ctx, g, "check", name, ms, http.StatusOK)
+	res, err := j.step(ctx, g, "check", name, ms, http.StatusOK, func() error { return stopped(ctx, g) })
 	if err != nil {
 		return 0, err
 	}
@@ -109,8 +122,8 @@ func (j job) check(ctx context.Context, g Grant, name string, ms int64) (int64, 
 	return *answer.Tick, nil
 }
 
-// step repeats its request through a restart of the gateway. Both steps allow that.
-func (j job) step(ctx context.Context, g Grant, route, name string, ms int64, success int) (response, error) {
+// step repeats its request through an outage, until stop returns an error. Both steps allow that.
+func (j job) step(ctx context.Context, g Grant, route, name string, ms int64, success int, stop func() error) (response, error) {
 	target := fmt.Sprintf("/v1/once/%s?sequencer=%s&called_ms=%d&%s=%d", route, url.QueryEscape(g.Sequencer), j.called, name, ms)
 	for began, pauses := time.Now(), (backoff{}); ; {
 		res, err := j.cell.send(ctx, request{method: http.MethodPost, target: target, timeout: g.lease.ttl})
@@ -123,12 +136,12 @@ func (j job) step(ctx context.Context, g Grant, route, name string, ms int64, su
 		if res.status == http.StatusNotFound && err.Code == ErrInvalid {
 			err = &Error{Code: ErrUnsupported, Text: "a scheduled job needs a gateway of release 0.8 or later"}
 		}
-		if !err.temporary() || time.Since(began) > stepPatience {
+		if !err.temporary() || time.Since(began) > g.lease.ttl+stepPatience {
 			return response{}, err.about(g.lease.path)
 		}
 		j.cell.reportRetry(err.about(g.lease.path))
 		pause(pauses.next(restartPause), ctx.Done())
-		if err := stopped(ctx, g); err != nil {
+		if err := stop(); err != nil {
 			return response{}, err
 		}
 	}

@@ -37,7 +37,8 @@ typedef bool coord_work_callback(void *context, coord_lock *lock, int64_t tick_m
 
 /* Runs @work under the lock of @path, unless a replica has finished this tick or a later one.
  * The tick is recorded only if @work returns true and the lock is still held. If the process dies
- * between the two, another replica repeats the work.
+ * between the two, another replica repeats the work. While deadline_ms has its default value, the
+ * record waits through an outage for as long as the session lives.
  *
  * @session      with lets_go_late, a lock that is taken by force passes on only after @work.
  * @timeout_ms   of the wait for the lock. With 0, the call skips the tick if the lock is held.

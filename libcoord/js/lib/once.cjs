@@ -2,7 +2,7 @@
 
 const { isDate, isGeneratorObject } = require("node:util").types;
 
-const { CoordError, asFailure, isTemporary } = require("./errors.cjs");
+const { CoordError, LostError, asFailure, isTemporary } = require("./errors.cjs");
 const { parse } = require("./gateway.cjs");
 const { Backoff, wait } = require("./retry.cjs");
 
@@ -12,8 +12,17 @@ const { Backoff, wait } = require("./retry.cjs");
  * @import { Gateway } from "./gateway.cjs"
  */
 
-const STEP_PATIENCE = 60_000; // a step is repeated so long, unless the lock is lost before
+// A step is repeated for at most the ttl and this time. No session outlives a longer outage.
+const STEP_PATIENCE = 60_000;
 const STEP_PAUSE = 250;
+
+/**
+ * Whether a lock was lost only to a silence, which its session may outlive.
+ * @param {unknown} loss
+ */
+function isSilence(loss) {
+  return loss instanceof LostError && ["cell_silent", "gateway_silent"].includes(loss.reason);
+}
 
 /** One call of `once`. The gateway decides which tick is due. */
 class Job {
@@ -76,18 +85,18 @@ class Job {
   }
 
   /**
-   * Repeats its request through a restart of the gateway. Both steps allow that.
+   * Repeats its request through an outage. Both steps allow that.
    * @param {Grant} grant
    * @param {string} route
    * @param {string} when
    * @param {number} success
    */
   async #step(grant, route, when, success) {
-    const { path, ttl } = this.#terms;
+    const { path, ttl, signal } = this.#terms;
     const sequencer = encodeURIComponent(grant.sequencer);
     const target = `/v1/once/${route}?sequencer=${sequencer}&called_ms=${this.#called}&${when}`;
     const pauses = new Backoff();
-    for (const end = performance.now() + STEP_PATIENCE; ; ) {
+    for (const end = performance.now() + ttl + STEP_PATIENCE; ; ) {
       try {
         const response = await this.#gateway.send({ method: "POST", target, timeout: ttl });
         if (response.status === success) return response;
@@ -103,7 +112,9 @@ class Job {
         this.#report(failure);
       }
       await wait({ timeout: pauses.next(STEP_PAUSE) });
-      grant.signal.throwIfAborted();
+      // The cell refuses a late record if the lock has passed on.
+      const goesOn = route === "record" && isSilence(grant.signal.reason) && !signal?.aborted;
+      if (!goesOn) grant.signal.throwIfAborted();
     }
   }
 }

@@ -169,6 +169,14 @@ coord_error coord_once_record_async(coord_session *session, const char *sequence
 
 /* ---- the whole ---- */
 
+/* Finished work runs again if its record fails, so by default that step lasts as long as the
+ * session. */
+static int64_t record_deadline_ms(int64_t deadline_ms)
+{
+    const coord_once_options defaults = COORD_ONCE_OPTIONS_INIT;
+    return deadline_ms == defaults.deadline_ms ? COORD_FOREVER : deadline_ms;
+}
+
 static coord_error run_locked(coord_lock *lock, const struct once_call *call, int64_t deadline_ms,
                               coord_work_callback *work, void *context, coord_once_outcome *ret)
 {
@@ -183,7 +191,8 @@ static coord_error run_locked(coord_lock *lock, const struct once_call *call, in
         if (coord_lock_safe_ms(lock) == 0)
             e = COORD_ERR_STALE_SEQUENCER;
         else if (has_finished)
-            e = coord_once_record(session, sequencer, tick_ms, call->called_ms, deadline_ms);
+            e = coord_once_record(session, sequencer, tick_ms, call->called_ms,
+                                  record_deadline_ms(deadline_ms));
     }
     if (e == COORD_ERR_STALE_SEQUENCER)
         return fail(COORD_ERR_NOT_HELD, "the lock was lost, and the tick is not recorded");

@@ -137,6 +137,11 @@ public final class Grant implements AutoCloseable {
     lease.warn(Loss.Reason.STOPPING, "the client was closed");
   }
 
+  /** Lets a later loss run no callback, because the work has ended. */
+  void muteLoss() {
+    lease.mute();
+  }
+
   /** Whether an interrupt of the work may come from the loss. */
   boolean mayInterrupt() {
     return hasCallbacks && loss() != null;

@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 /** One call of {@link Cell#once}. The gateway decides which tick is due. */
 final class Job {
 
-  // A step is repeated so long, unless the lock is lost before.
+  // A step is repeated for at most the ttl and this time. No session outlives a longer outage.
   private static final Duration STEP_PATIENCE = Duration.ofMinutes(1);
 
   private final Cell cell;
@@ -48,6 +48,7 @@ final class Job {
         checkNotStopped(grant);
         grant.setTick(Instant.ofEpochMilli(tick));
         work.run(grant);
+        grant.muteLoss(); // a callback that interrupts the work must not hit the record
         checkNotStopped(grant); // the work may have stopped half way
         step(grant, "record", "tick_ms=" + tick, 204);
       }
@@ -65,6 +66,13 @@ final class Job {
     }
   }
 
+  /** Whether the lock was lost only to a silence, which its session may outlive. */
+  private static boolean isInSilence(Grant grant) {
+    Loss loss = grant.loss();
+    Loss.Reason reason = loss == null ? null : loss.reason();
+    return reason == Loss.Reason.CELL_SILENT || reason == Loss.Reason.GATEWAY_SILENT;
+  }
+
   /** Returns the tick that is due, or 0. */
   private long check(Grant grant) throws InterruptedException {
     Gateway.Response response = step(grant, "check", when, 200);
@@ -75,24 +83,27 @@ final class Job {
     }
   }
 
-  /** Repeats its request through a restart of the gateway. Both steps allow that. */
+  /** Repeats its request through an outage. Both steps allow that. */
   private Gateway.Response step(Grant grant, String route, String parameter, int success)
     throws InterruptedException {
     String query = "?sequencer=" + Gateway.encode(grant.sequencer()) + "&called_ms=" + called;
     String target = "/v1/once/" + route + query + "&" + parameter;
-    long end = System.nanoTime() + STEP_PATIENCE.toNanos();
+    long end = System.nanoTime() + STEP_PATIENCE.plus(options.ttl).toNanos();
     Backoff pauses = new Backoff();
     while (true) {
       try {
         return ask(target, success);
       } catch (CoordException e) {
         if (!e.isTemporary() || end - System.nanoTime() < 0) {
-          throw e;
+          throw isInSilence(grant) ? new LockLostException(grant.loss()) : e;
         }
         cell.report(e);
       }
       TimeUnit.NANOSECONDS.sleep(pauses.nextNanos(Backoff.RESTART_PAUSE));
-      checkNotStopped(grant);
+      // The cell refuses a late record if the lock has passed on.
+      if (!route.equals("record") || !isInSilence(grant)) {
+        checkNotStopped(grant);
+      }
     }
   }
 

@@ -25,6 +25,7 @@ final class Lease {
   private Moment heard = Moment.now(); // the latest answer of the gateway
   private Loss loss;
   private boolean ended;
+  private boolean muted;
 
   Lease(String path, LockOptions options, Moment until) {
     this.path = path;
@@ -83,9 +84,17 @@ final class Lease {
     if (loss == null && !ended) {
       loss = first;
       over.countDown();
-      tell(() -> warning.complete(first));
-      tell(() -> ending.complete(null));
+      if (!muted) {
+        tell(() -> warning.complete(first));
+        tell(() -> ending.complete(null));
+      }
     }
+  }
+
+  /** Keeps a later loss from the callbacks. A warning that was due comes first. */
+  synchronized void mute() {
+    check();
+    muted = true;
   }
 
   /** The application's callbacks must not delay renewals. */
