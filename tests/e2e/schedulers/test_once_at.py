@@ -79,6 +79,26 @@ class Ticks(Scene):
             self.assertEqual(runs, [False, False, True, False], (zone, hour))
 
 
+class Disagreements(Scene):
+    def outcome(self, *options, at):
+        """Returns whether the call has run its command, and whether it has warned."""
+        done = self.call(*options, at=at)
+        self.assertEqual(done.returncode, 0)
+        return bool(done.stdout), "another schedule or time zone" in done.stderr
+
+    def test_callers_in_two_zones_both_run_and_are_warned(self):
+        self.ran(NIGHTLY)
+        for day in 11, 12:
+            self.assertEqual(self.outcome(NIGHTLY, "--zone=Europe/Berlin", at=f"{day}T01:00Z"), (True, True))
+            self.assertEqual(self.outcome(NIGHTLY, at=f"{day}T03:00Z"), (True, True))
+
+    def test_an_edited_schedule_warns_only_once(self):
+        self.ran(NIGHTLY)
+        moments = "10T12:00Z", "10T12:05Z", "11T02:00Z"
+        outcomes = [self.outcome("--once-at=0 2 * * *", at=moment) for moment in moments]
+        self.assertEqual(outcomes, [(False, True), (False, False), (True, False)])
+
+
 class Waiters(Scene):
     def test_a_waiter_leaves_when_the_next_tick_begins(self):
         self.hang(NIGHTLY)

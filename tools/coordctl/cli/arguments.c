@@ -167,6 +167,7 @@ static bool take_option(struct arguments *a, const struct option_row *row, const
     a->path_replaced |= row->replaces_path;
     a->path_extended |= row->extends_path;
     a->runs_command |= row->runs_command;
+    a->has_deadline |= field == &a->deadline_ms;
     switch (row->kind) {
     case OPTION_SWITCH:
         *(bool *)field = true;

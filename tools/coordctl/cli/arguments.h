@@ -78,6 +78,7 @@ struct arguments {
     int64_t deadline_ms;
     int64_t ttl_ms;
     enum output_format format;
+    bool has_deadline; /* the user gave --deadline */
     bool help;
     bool version;
 

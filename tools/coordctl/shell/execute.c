@@ -24,13 +24,16 @@ static bool is_named(const struct statement *s, const char *name)
 static int run_child(struct shell *sh, struct statement **s)
 {
     static const char *const formats[] = {"-otable", "-ojson", "-oraw"};
-    enum { DEFAULTS_COUNT = 5 };
+    enum { DEFAULTS_COUNT_MAX = 5 };
     char deadline[2 * UNITS_TIME_BYTES];
     snprintf(deadline, sizeof(deadline), "--deadline=%" PRId64 "ms", sh->defaults.deadline_ms);
-    const char *argv[DEFAULTS_COUNT + WORDS_COUNT_MAX + 2] = {
-        "coordctl", "--endpoints", sh->defaults.endpoints, deadline, formats[sh->defaults.format]};
+    const char *argv[DEFAULTS_COUNT_MAX + WORDS_COUNT_MAX + 2] = {
+        "coordctl", "--endpoints", sh->defaults.endpoints, formats[sh->defaults.format]};
+    int count = DEFAULTS_COUNT_MAX - 1;
+    if (sh->defaults.has_deadline)
+        argv[count++] = deadline;
     for (int i = 1; i < (*s)->argc; i++)
-        argv[DEFAULTS_COUNT + i - 1] = (*s)->argv[i];
+        argv[count++] = (*s)->argv[i];
     struct launch launch = {"/proc/self/exe",
                             argv,
                             {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},

@@ -67,6 +67,8 @@ coord_error once_at_look(struct once_at *o, const struct cell *cell, struct prob
     if (error != COORD_OK)
         return error;
     int64_t now_ms = kernel_unix_ms();
+    if (job_contradicts_record(&o->call, &o->record))
+        o->contradicted = o->record.last;
     o->verdict = job_decide(&o->call, &o->record, now_ms);
     if (o->verdict != JOB_WRONG_CLOCK)
         return COORD_OK;
@@ -93,15 +95,18 @@ coord_error once_at_begin(struct once_at *o, const struct cell *cell, const coor
 }
 
 coord_error once_at_end(struct once_at *o, const struct cell *cell, const coord_lock *lock,
-                        int exit_code, struct problem *why)
+                        struct problem *why)
 {
     struct job_record present; /* locks are advisory, so somebody may have written the node */
-    job_note_end(&o->call, &o->record, exit_code, o->began_ms, kernel_unix_ms());
     coord_error error = read_record(o, cell, &present, why);
     if (error != COORD_OK)
         return error;
     if (present.success.tick_ms < o->call.tick_ms)
         return write_record(o, cell, lock, why);
+    if (present.success.tick_ms == o->call.tick_ms &&
+        present.success.called_ms == o->call.called_ms &&
+        present.last.token == o->record.last.token)
+        return COORD_OK; /* an earlier attempt was applied */
     problem_set(why, "another call has recorded this tick or a later one");
     return COORD_ERR_STALE_SEQUENCER;
 }

@@ -15,6 +15,7 @@ struct once_at {
     struct job_record record;
     enum job_verdict verdict;
     int64_t began_ms;
+    struct job_start contradicted; /* the last start if job_contradicts_record; otherwise zeroed */
 };
 
 /* Completes o->call with the host and the ticks. `zone` is NULL for the machine's. Prints the cause
@@ -26,8 +27,8 @@ coord_error once_at_look(struct once_at *o, const struct cell *cell, struct prob
 /* Sets the verdict under the lock. If the call is due, it records the start. */
 coord_error once_at_begin(struct once_at *o, const struct cell *cell, const coord_lock *lock,
                           struct problem *why);
-/* Records the command's exit code, and with 0 the success. */
+/* Writes the record after job_note_end. It is safe to repeat. */
 coord_error once_at_end(struct once_at *o, const struct cell *cell, const coord_lock *lock,
-                        int exit_code, struct problem *why);
+                        struct problem *why);
 
 #endif

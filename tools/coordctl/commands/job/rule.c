@@ -59,6 +59,18 @@ enum job_verdict job_decide(const struct job_call *call, const struct job_record
     return is_limited && r->last.tries_count >= call->tries_max ? JOB_NO_TRIES_LEFT : JOB_DUE;
 }
 
+/* A schedule has no tick between one tick and its next. After an edit of the schedule, the first
+ * call stores the new next tick, so the later calls agree with the record. */
+bool job_contradicts_record(const struct job_call *call, const struct job_record *r)
+{
+    int64_t ours_ms = call->tick_ms, theirs_ms = r->last.tick_ms;
+    if (theirs_ms == 0 || theirs_ms == ours_ms)
+        return false;
+    if (ours_ms > theirs_ms)
+        return ours_ms < r->next_ms;
+    return theirs_ms < call->next_ms && r->next_ms != call->next_ms;
+}
+
 bool job_note_schedule(const struct job_call *call, struct job_record *r)
 {
     if (r->next_ms == call->next_ms || is_overtaken(call, r))

@@ -31,6 +31,9 @@ enum job_verdict {
 const char *job_find_ticks(struct job_call *call, const struct cron *schedule, cron_zone *zone);
 enum job_verdict job_decide(const struct job_call *call, const struct job_record *r,
                             int64_t now_ms);
+/* Returns whether the record must come from another schedule or time zone than the call's. No
+ * decision depends on this. */
+bool job_contradicts_record(const struct job_call *call, const struct job_record *r);
 /* Returns the host that has written a time more than a minute after `now_ms`, or NULL. */
 const char *job_host_ahead(const struct job_record *r, int64_t now_ms);
 

@@ -9,10 +9,11 @@
 #include "libcoord/clock/lease_clock.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/lock/options.h"
 
 #define TICK_PREFIX "COORD_TICK="
-enum { EXIT_CODE_MAX = 255 };
+enum { EXIT_CODE_MAX = 255, RECORD_PAUSE_MS = 250 };
 
 const struct option_row option_once_at = {
     .name = "once-at",
@@ -94,7 +95,9 @@ int once_init(struct once *o, const struct arguments *a)
 {
     const char *tick = option_text(a, &option_once_for),
                *schedule = option_text(a, &option_once_at);
-    *o = (struct once){.period_ms = option_ms(a, &option_once_per), .called_ms = kernel_unix_ms()};
+    *o = (struct once){.period_ms = option_ms(a, &option_once_per),
+                       .called_ms = kernel_unix_ms(),
+                       .has_deadline = a->has_deadline};
     CHECK(tick == NULL || timestamp_parse(tick, &o->tick_ms));
     CHECK(putenv(tick_variable) == 0);
     if (schedule == NULL)
@@ -150,16 +153,36 @@ bool once_is_due(struct once *o, const struct cell *cell, const coord_lock *lock
     return o->due_ms != 0;
 }
 
+static void try_to_record(struct once *o, const struct cell *cell, const coord_lock *lock,
+                          bool has_succeeded)
+{
+    if (o->has_schedule)
+        o->error = once_at_end(&o->at, cell, lock, &o->detail);
+    else if (has_succeeded)
+        note(o, coord_once_record(cell->session, coord_lock_sequencer(lock), o->due_ms,
+                                  o->called_ms, cell->deadline_ms));
+}
+
+static bool is_temporary(coord_error error)
+{
+    return error == COORD_ERR_TIMEOUT || error == COORD_ERR_MAYBE_APPLIED ||
+           error == COORD_ERR_JEOPARDY || error == COORD_ERR_UNAVAILABLE ||
+           error == COORD_ERR_THROTTLED;
+}
+
 void once_record(struct once *o, const struct cell *cell, const coord_lock *lock, int code,
                  bool was_told_to_end)
 {
+    bool has_succeeded = code == EXIT_DONE && !was_told_to_end;
     o->was_stopped = code == EXIT_DONE && was_told_to_end;
     if (o->has_schedule)
-        o->error =
-            once_at_end(&o->at, cell, lock, o->was_stopped ? EXIT_REFUSED : code, &o->detail);
-    else if (code == EXIT_DONE && !was_told_to_end)
-        note(o, coord_once_record(cell->session, coord_lock_sequencer(lock), o->due_ms,
-                                  o->called_ms, cell->deadline_ms));
+        job_note_end(&o->at.call, &o->at.record, o->was_stopped ? EXIT_REFUSED : code,
+                     o->at.began_ms, kernel_unix_ms());
+    /* One attempt without a deadline would not notice a signal. */
+    do {
+        try_to_record(o, cell, lock, has_succeeded);
+    } while (has_succeeded && !o->has_deadline && is_temporary(o->error) &&
+             !atomic_load(&cell->session_lost) && !signals_is_end(signals_wait(RECORD_PAUSE_MS)));
 }
 
 static void say_how_to_repeat(const struct once *o, const char *path, int64_t tick_ms)
@@ -186,10 +209,24 @@ static int say_why_not_started(const struct once *o, const char *path)
     return EXIT_REFUSED;
 }
 
+static void warn_of_other_schedule(const struct once_at *at)
+{
+    char ours[TIMESTAMP_BYTES], theirs[TIMESTAMP_BYTES];
+    timestamp_format(at->call.tick_ms, ours);
+    timestamp_format(at->contradicted.tick_ms, theirs);
+    text_message(
+        "%s: warning: an earlier call had another schedule or time zone: this call's tick is %s, "
+        "but %s started the tick %s; give all callers the same schedule and --zone, or the job "
+        "runs for each of them",
+        at->path, ours, at->contradicted.host, theirs);
+}
+
 int once_finish(const struct once *o, const struct cell *cell, const struct arguments *a, int code)
 {
     const char *path = a->operands[0];
     bool is_given_up = o->at.verdict == JOB_TOO_LATE || o->at.verdict == JOB_NO_TRIES_LEFT;
+    if (o->at.contradicted.tick_ms != 0)
+        warn_of_other_schedule(&o->at);
     if (o->is_skipped || (is_given_up && option_is_set(a, &option_try)))
         return (int)option_number(a, &option_skip_code);
     if (is_given_up)

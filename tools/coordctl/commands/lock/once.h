@@ -15,6 +15,7 @@ struct once {
     bool has_schedule;                     /* --once-at was given, so `at` is in use */
     struct once_at at;
     bool waits_until_next_tick;
+    bool has_deadline; /* the user gave one, so the record gets only one attempt */
     bool is_skipped;
     bool was_stopped;  /* the command has exited with 0, but after a request to end */
     coord_error error; /* of the check or the record */
@@ -33,7 +34,8 @@ int64_t once_limit_wait(struct once *o, int64_t timeout_ms);
 bool once_skips_without_lock(struct once *o, const struct cell *cell, coord_error error);
 /* Returns whether the command must run. If so, COORD_TICK is set. */
 bool once_is_due(struct once *o, const struct cell *cell, const coord_lock *lock);
-/* Records the end of a command that has kept its lock. */
+/* Records the end of a command that has kept its lock. Without --deadline, it tries to record a
+ * success until the session ends, or a signal asks coordctl to end. */
 void once_record(struct once *o, const struct cell *cell, const coord_lock *lock, int code,
                  bool was_told_to_end);
 /* Takes the result of hold_run, reports a failure, and returns the exit code. */
