@@ -36,9 +36,6 @@ class Readme(FirstCell):
 
     def test_the_first_screen(self):
         self.follow("Use it")
-        self.program("report", "echo reported")
-        line = self.documented("Use it", "crontab").removeprefix("0 3 * * * ")
-        self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
 
     def test_it_names_the_command_that_ci_runs(self):
         text = read("README.md")

@@ -124,6 +124,7 @@ class Shell(Page):
         super().setUp()
         self.names.update({"a:7400,b:7400,c:7400": self.cell.endpoints, "/usr/bin": cell.BIN, "/usr/local/bin/report": "echo reported"})
         self.names["--once-at '0 3 * * *'"] = "--once-at '0 3 29 2 *'"  # so that no tick begins during a test
+        self.names["COORD_TLS=/etc/report/tls"] = ""  # test_crontabs.py has a cell with TLS
         self.names["@daily"] = "@yearly"
 
     def test_the_commands(self):
