@@ -49,6 +49,9 @@ def _build(folder: pathlib.Path, programs: bool) -> None:
 @contextlib.contextmanager
 def built(given: str | None, programs: bool, updates: bool) -> Iterator[pathlib.Path]:
     """The given build folder, or a temporary one."""
+    if sys.platform != "linux":
+        sys.exit(f"coord: this package needs Linux, and cannot be built on {sys.platform}. "
+                 "Require it with the marker sys_platform == 'linux'.")
     with tempfile.TemporaryDirectory(prefix="coord-build-") as fresh:
         folder = pathlib.Path(given or fresh)
         try:
@@ -62,7 +65,12 @@ def built(given: str | None, programs: bool, updates: bool) -> Iterator[pathlib.
 
 
 def get_requires_for_build_wheel(config_settings: Settings = None) -> list[str]:
-    return [] if _system_environment() else [*CLIENT["dependencies"], "setuptools"]
+    return [] if sys.platform != "linux" or _system_environment() else [*CLIENT["dependencies"], "setuptools"]
+
+
+def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: Settings = None) -> str:
+    """Lets a resolver read the requirements on any system, without a build."""
+    return wheels.write_metadata(CLIENT, pathlib.Path(metadata_directory)).name
 
 
 def build_wheel(wheel_directory: str, config_settings: Settings = None,

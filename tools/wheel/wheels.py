@@ -45,21 +45,27 @@ def metadata(project: Project) -> str:
             + f"Description-Content-Type: text/plain\n\n{project['description']}.\n")
 
 
+def write_metadata(project: Project, site: pathlib.Path) -> pathlib.Path:
+    """Writes the metadata that needs no build, and returns its folder."""
+    info = site / f"{stem(project)}.dist-info"
+    info.mkdir(parents=True, exist_ok=True)
+    (info / "METADATA").write_text(metadata(project), "utf-8")
+    (info / "entry_points.txt").write_text("".join(
+        f"[{group}]\n" + "".join(f"{name} = {value}\n" for name, value in entries.items())
+        for group, entries in project["entry-points"].items()), "utf-8")
+    return info
+
+
 def _assemble(project: Project, site: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
     """Returns the folders of the package and of its metadata."""
     source = SOURCES[project["name"]]
-    package, info = site / source.name, site / f"{stem(project)}.dist-info"
+    package = site / source.name
     for old in site.glob("*.dist-info"):
         shutil.rmtree(old)
     for old in package.glob("*.py"):
         old.unlink()
     shutil.copytree(source, package, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
-    info.mkdir()
-    (info / "METADATA").write_text(metadata(project), "utf-8")
-    (info / "entry_points.txt").write_text("".join(
-        f"[{group}]\n" + "".join(f"{name} = {value}\n" for name, value in entries.items())
-        for group, entries in project["entry-points"].items()), "utf-8")
-    return package, info
+    return package, write_metadata(project, site)
 
 
 def _zip(site: pathlib.Path, info: pathlib.Path, path: pathlib.Path) -> None:

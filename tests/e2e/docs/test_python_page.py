@@ -134,6 +134,20 @@ class Python(manual.Page):
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, "^coord: .*cmake.*install-deps build")
 
+    def test_a_resolver_reads_the_metadata_without_a_build(self):
+        said = self.succeeds("env", f"PATH={self.folder}", "PYTHONDONTWRITEBYTECODE=1", sys.executable, "-m", "pip", "install", "--dry-run",
+                             "--target=out", "--no-deps", "--no-index", "--no-build-isolation", "--report=-", cell.ROOT)
+        self.assertRegex(said, r'"requires_dist": \[\s*"cffi')
+
+    def test_another_system_gets_the_metadata_and_is_told_that_a_build_needs_linux(self):
+        steps = ("import backend, sys; sys.platform = 'darwin'; assert backend.get_requires_for_build_wheel() == []; "
+                 "print(backend.prepare_metadata_for_build_wheel('.')); backend.build_wheel('.')")
+        done = cell.run(["env", f"PATH={self.folder}", f"PYTHONPATH={cell.ROOT}/tools/wheel", sys.executable, "-B", "-c", steps],
+                        cwd=self.folder)
+        self.assertRegex(done.stderr, "^coord: this package needs Linux")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("Name: coord\n", (self.folder / done.stdout.strip() / "METADATA").read_text())
+
     def test_the_source_archive_can_be_configured(self):
         name = self.succeeds(sys.executable, "-B", "-c", "import backend; print(backend.build_sdist('.'))",
                              PYTHONPATH=cell.ROOT + "/tools/wheel").strip()
