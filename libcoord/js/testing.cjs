@@ -3,7 +3,7 @@
 
 const { spawn } = require("node:child_process");
 const { randomInt } = require("node:crypto");
-const { mkdtempSync, rmSync } = require("node:fs");
+const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 
@@ -93,19 +93,32 @@ class TestCell {
     `${this.#port + 1}`,
   ]);
   address = `http://127.0.0.1:${this.#port + 1}`;
-  cell = new Cell({ address: this.address, tokenFile: "" });
+  tokenFile = "";
+  cell = new Cell({ address: this.address, tokenFile: this.tokenFile });
 
   static async start() {
     for (let attempt = 1; ; attempt++) {
       const server = new TestCell();
       await wait({ promise: server.#dev.settled, timeout: READY_TIMEOUT });
-      if (server.#dev.isReady) return server;
+      if (server.#dev.isReady) {
+        server.#useToken();
+        return server;
+      }
       await server.close();
       const code = await server.#dev.ended;
       const said = server.#dev.said.trim() + (code === EXIT_NOT_FOUND ? `; ${INSTALL}` : "");
       if (attempt === MAX_STARTS || code !== EXIT_PORT_TAKEN)
         throw new Error(`coordd dev did not start: ${said}`);
     }
+  }
+
+  /** Copies the token that coordd has printed, if any. Its own file may be inside a container. */
+  #useToken() {
+    const token = /^http token: (\w+)/m.exec(this.#dev.said)?.[1];
+    if (!token) return;
+    this.tokenFile = join(this.#folder, "token");
+    writeFileSync(this.tokenFile, token, { mode: 0o600 });
+    this.cell = new Cell({ address: this.address, tokenFile: this.tokenFile });
   }
 
   /** @param {string} path */

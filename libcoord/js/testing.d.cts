@@ -13,6 +13,8 @@ export class TestCell {
   readonly cell: Cell;
   /** The gateway's address, for `new Cell({ address })` or `COORD_GATEWAY`. */
   readonly address: string;
+  /** The file with the gateway's token if `coordd` runs in a container, and otherwise "". */
+  readonly tokenFile: string;
   /**
    * Takes the lock by force, so its holders are warned with the reason `revoked`. It does not wait
    * for them, and the work under the lock may call it. It rejects if nobody holds the lock.

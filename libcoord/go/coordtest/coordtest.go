@@ -19,6 +19,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,6 +46,8 @@ const (
 
 var errPortTaken = errors.New("the ports are taken")
 
+var tokenLine = regexp.MustCompile(`(?m)^http token: (\w+)`)
+
 // supervisor is a shell script that runs its arguments until its input has a
 // line or ends. The kernel ends that input when this process dies in any way.
 // After such a stop, the script removes the folder $0. It exits with the
@@ -65,6 +68,9 @@ type Server struct {
 	Cell *coord.Cell
 	// Address is the gateway's, for [coord.New] or COORD_GATEWAY.
 	Address string
+	// TokenFile has the gateway's token if coordd runs in a container, and is
+	// empty otherwise. It is for [coord.TokenFile] or COORD_GATEWAY_TOKEN_FILE.
+	TokenFile string
 
 	t        testing.TB
 	endpoint string
@@ -83,7 +89,7 @@ func Start(t testing.TB) *Server {
 		s := &Server{t: t}
 		err := s.start()
 		if err == nil {
-			s.Cell = coord.New(s.Address, coord.TokenFile(""))
+			s.Cell = coord.New(s.Address, coord.TokenFile(s.TokenFile))
 			t.Cleanup(s.closeClient)
 			return s
 		}
@@ -195,22 +201,37 @@ func (s *Server) start() error {
 		_ = input.Close() // Wait may have closed it
 		<-ended
 	})
-	err = awaitReady(log.Name(), ended)
-	if err != nil && endsWithin(ended, readyPause) && dev.ProcessState.ExitCode() == exitPortTaken {
+	said, err := awaitReady(log.Name(), ended)
+	if err == nil {
+		return s.saveToken(said, filepath.Join(folder, "token"))
+	}
+	if endsWithin(ended, readyPause) && dev.ProcessState.ExitCode() == exitPortTaken {
 		return fmt.Errorf("%w: %v", errPortTaken, err)
 	}
 	return err
 }
 
-func awaitReady(log string, ended <-chan struct{}) error {
+// saveToken copies the token that coordd has printed, if there is one. The
+// server's own file may be inside a container.
+func (s *Server) saveToken(said []byte, file string) error {
+	match := tokenLine.FindSubmatch(said)
+	if match == nil {
+		return nil
+	}
+	s.TokenFile = file
+	return os.WriteFile(file, match[1], 0o600)
+}
+
+// awaitReady returns what coordd has printed until it is ready.
+func awaitReady(log string, ended <-chan struct{}) ([]byte, error) {
 	for end := time.Now().Add(readyTimeout); ; {
 		hasEnded := endsWithin(ended, readyPause)
 		said, err := os.ReadFile(log)
 		if err != nil || strings.Contains("\n"+string(said), "\nready\n") {
-			return err
+			return said, err
 		}
 		if hasEnded || time.Now().After(end) {
-			return fmt.Errorf("%s", said)
+			return nil, fmt.Errorf("%s", said)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import sys
 import tempfile
 import unittest
 
-from support import cell, clients, package
+from support import cell, clients, manual, package
 
 END_S = 40
 SUITE = clients.ROOT / clients.SUITE
@@ -101,6 +101,19 @@ class WithGateway(Ends):
     def test_revoke_fails_only_for_a_free_lock_whatever_coordctl_says(self):
         said = self.failure("Revoke")
         self.assertRegex(said, 'cannot revoke "/free": .*other words')
+        self.assertNotIn('cannot revoke "/a"', said)
+
+    def test_the_server_can_run_in_a_container(self):
+        if cell.run(["unshare", "--map-root-user", "--net", "true"]).returncode != 0:
+            self.skipTest("namespaces are not available")
+        scripts = manual.blocks("reference/clients.md", "Test cells in a container")
+        for name, script in zip(("coordd", "coordctl"), scripts, strict=True):
+            (self.top / name).write_text(script.text)
+        (self.top / "podman").symlink_to(SUITE / "podman.py")
+        self.environment["PATH"] = f"{self.top}:{os.environ['PATH']}"
+        self.environment["IMAGE_BIN"] = cell.BIN
+        said = self.failure("Revoke")
+        self.assertIn('cannot revoke "/free"', said)
         self.assertNotIn('cannot revoke "/a"', said)
 
     def test_a_missing_server_is_named(self):

@@ -11,8 +11,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -29,6 +32,7 @@ public final class TestCell implements AutoCloseable {
   private static final Duration READY_TIMEOUT = Duration.ofMinutes(1);
   private static final long READY_PAUSE_MILLIS = 10;
   private static final int EXIT_PORT_TAKEN = 10; // coordd's exit status
+  private static final Pattern TOKEN_LINE = Pattern.compile("(?m)^http token: (\\w+)");
 
   // A shell script that runs its arguments until its input has a line or ends. The kernel ends that
   // input when this process dies in any way. After such a stop, the script removes the folder $0.
@@ -47,11 +51,12 @@ public final class TestCell implements AutoCloseable {
     """;
 
   private final int port = ThreadLocalRandom.current().nextInt(FIRST_PORT, LAST_PORT);
-  private final Cell cell = Cell.builder().address(address()).build();
   private final Path folder = Files.createTempDirectory("coord-");
   private final Path log = folder.resolve("log");
   private final Thread stopAtExit = new Thread(this::stop);
   private volatile Process dev;
+  private volatile Path tokenFile; // null if the gateway needs no token
+  private volatile Cell cell; // null until the server is ready
 
   private TestCell() throws IOException {}
 
@@ -88,6 +93,11 @@ public final class TestCell implements AutoCloseable {
     return "http://127.0.0.1:" + (port + 1);
   }
 
+  /** Returns the file with the gateway's token, if {@code coordd} runs in a container. */
+  public Optional<Path> tokenFile() {
+    return Optional.ofNullable(tokenFile);
+  }
+
   /**
    * Takes the lock by force, so its holders are warned with the reason {@code REVOKED}. It does not
    * wait for them, and the work under the lock may call it.
@@ -122,7 +132,9 @@ public final class TestCell implements AutoCloseable {
   /** Closes the client, stops the server, and removes its data. */
   @Override
   public void close() {
-    cell.close();
+    if (cell != null) {
+      cell.close();
+    }
     stop();
     Runtime.getRuntime().removeShutdownHook(stopAtExit);
   }
@@ -151,10 +163,22 @@ public final class TestCell implements AutoCloseable {
     long end = System.nanoTime() + READY_TIMEOUT.toNanos();
     while (!dev.waitFor(READY_PAUSE_MILLIS, TimeUnit.MILLISECONDS) && end - System.nanoTime() > 0) {
       if (said().lines().anyMatch("ready"::equals)) {
+        cell = newClient();
         return true;
       }
     }
     return false;
+  }
+
+  /** Copies the token that coordd has printed, if any. Its own file may be inside a container. */
+  private Cell newClient() throws IOException {
+    Cell.Builder builder = Cell.builder().address(address());
+    Matcher token = TOKEN_LINE.matcher(said());
+    if (token.find()) {
+      tokenFile = Files.writeString(folder.resolve("token"), token.group(1));
+      builder.tokenFile(tokenFile);
+    }
+    return builder.build();
   }
 
   private String said() throws IOException {
