@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import pathlib
+import shutil
 import signal
 import tempfile
 import time
@@ -11,7 +12,7 @@ import tomllib
 import unittest
 from urllib.parse import quote
 
-from support import cell, clients, gateways
+from support import cell, clients, gateways, secure
 from support.http_proxy import Fate, Proxy
 
 MISTAKES = tomllib.loads(pathlib.Path(__file__).with_name("mistakes.toml").read_text())["mistake"]
@@ -558,6 +559,27 @@ class Errors(Scene):
         for name, options in [("ttl", {"ttl_ms": 1999}), ("margin", {"ttl_ms": 4000, "margin_ms": 1001}),
                               ("limit", {"limit": -1}), ("shared", {"shared": True, "limit": 2})]:
             self.assertIn(name, self.call("lock", **options).event("done")["text"])
+
+    def test_a_lasting_refusal_of_the_gateway_is_made_known(self):
+        own = self.enterContext(secure.Secured())
+        own.ok("acl", "set", "/", "other=write")
+        guest = own.certs.user("guest")
+        stranger = secure.Certs(self.enterContext(tempfile.TemporaryDirectory())).user("stranger")
+        shutil.copy(guest / "ca.pem", stranger)
+
+        def begin(**environment):
+            gateway = self.enterContext(cell.Running([cell.COORDCTL, "--deadline", "2s", "gateway", "--listen", "127.0.0.1:0", "--no-token"],
+                                                     env=own.environment() | environment))
+            driver = self.start(gateway.line(), REPORT_RETRIES="1")
+            return driver, {"/lead": driver.call("lead", "/lead", value="me"), "/lock": driver.call("lock", "/lock"),
+                            "/watch": driver.call("get", "/watch", watch=True)}
+
+        for cause, (driver, calls) in {"tset": begin(COORD_CELL="tset"), "certificate": begin(COORD_TLS=str(stranger))}.items():
+            for path, call in calls.items():
+                cell.until(lambda: any(path in told["text"] and cause in told["text"] for told in clients.Call(driver, "").events("retry")),
+                           30, f"onRetry names {path} and {cause}")
+                self.assertEqual(call.events("done"), [])
+        self.assertEqual({call.error() for call in begin(COORD_TLS=str(guest))[1].values()}, {"PERMISSION"})
 
     def test_a_refusal_by_the_cell_ends_the_wait(self):
         self.g.hold(self.path, limit=2)

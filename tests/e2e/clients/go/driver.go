@@ -42,7 +42,7 @@ type call struct {
 type fields = map[string]any
 
 var (
-	cell             = coord.New("")
+	cell             = coord.New("", coord.OnRetry(reportRetry))
 	grants, contexts sync.Map
 	output           sync.Mutex
 )
@@ -53,6 +53,12 @@ func (c *call) report(event string, f fields) {
 	f["id"], f["event"] = c.ID, event
 	if err := json.NewEncoder(os.Stdout).Encode(f); err != nil {
 		panic(err)
+	}
+}
+
+func reportRetry(err error) {
+	if os.Getenv("REPORT_RETRIES") != "" {
+		(&call{}).report("retry", describe(err, fields{}))
 	}
 }
 

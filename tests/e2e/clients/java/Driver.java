@@ -71,7 +71,8 @@ public final class Driver {
 
   private static synchronized Cell cell() {
     if (cell == null) {
-      cell = Cell.create();
+      boolean reports = System.getenv("REPORT_RETRIES") != null;
+      cell = reports ? Cell.builder().onRetry(Driver::reportRetry).build() : Cell.create();
     }
     return cell;
   }
@@ -92,6 +93,12 @@ public final class Driver {
     Map<String, Object> line = new HashMap<>(fields);
     line.put("id", text("id"));
     line.put("event", event);
+    OUT.println(JSON.toJson(line));
+  }
+
+  private static void reportRetry(Exception failure) {
+    Map<String, Object> line = new HashMap<>(describe(failure));
+    line.putAll(Map.of("id", "", "event", "retry"));
     OUT.println(JSON.toJson(line));
   }
 

@@ -26,6 +26,10 @@ function describe(error) {
   };
 }
 
+function onRetry(error) {
+  console.log(JSON.stringify({ id: "", event: "retry", ...describe(error) }));
+}
+
 function stateOf(grant) {
   const at = Date.now();
   return {
@@ -138,7 +142,7 @@ class Call {
       ifAbsent: if_absent,
       ifHeld: calls.get(if_held)?.grant,
     };
-    cell ??= new Cell();
+    cell ??= new Cell(process.env.REPORT_RETRIES ? { onRetry } : {});
     if (watch)
       for await (const value of cell[WATCHES[op]](path, { signal }))
         this.report("value", { value: SHOW[op](value) });
