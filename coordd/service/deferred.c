@@ -87,8 +87,7 @@ void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kin
     p->since_ns = sv->now_ns;
     /* Not a message: what it says may be what the blocked write waits for. */
     p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
-    if (service_batch_waits(sv) && wait_slot >= status_next_slot(sv))
-        batch_queue_hurry(&sv->queue);
+    slots_hurry(sv, wait_slot);
 }
 
 void deferred_entered(struct service *sv, struct client_stream *s, uint64_t number)
@@ -103,6 +102,7 @@ void deferred_entered(struct service *sv, struct client_stream *s, uint64_t numb
         p->wait_blocked = 0;
         if (p->wait_slot < s->last_slot)
             p->wait_slot = s->last_slot;
+        slots_hurry(sv, p->wait_slot);
         sv->looked.again = true;
     }
 }

@@ -232,6 +232,7 @@ static void deliver(struct service *sv)
         drop_batch(sv, batch);
     }
     step_down_applied(sv, d->slot);
+    slots_review_waiters(sv);
 }
 
 void service_applied(struct service *sv, uint64_t slot, const struct state_output *said)

@@ -1,6 +1,10 @@
-/* slots.c - decides when the first batch of the queue takes a slot (docs/internals/tuning.md). */
+/* slots.c - decides when the first batch of the queue takes a slot (docs/internals/tuning.md).
+ *
+ * Invariant: a batch waits for a release only while all its commands wait for held locks, and no
+ * other request waits for its slot. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
+#include "libcoord/base/check.h"
 
 enum {
     /* With so many commands under way, a batch waits for a whole round trip. */
@@ -17,12 +21,37 @@ uint64_t service_time_disks(struct service *sv)
 {
     bool is_idle = batch_queue_first(&sv->queue) == NULL && status_outstanding(sv) == 0;
 
+    batch_queue_hurry(&sv->queue);
     return is_idle ? service_reserve_slot(sv) : requests_last_slot(sv);
 }
 
 bool service_batch_waits(const struct service *sv)
 {
-    return batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
+    return !sv->handing_over && batch_queue_patient_until_ns(&sv->queue) != NEVER_NS;
+}
+
+void slots_hurry(struct service *sv, uint64_t slot)
+{
+    if (sv->queue.count > 0 && slot >= requests_last_slot(sv))
+        batch_queue_hurry(&sv->queue);
+}
+
+/* One slot can empty a lock's whole queue, for example with a release and a cancellation. */
+void slots_review_waiters(struct service *sv)
+{
+    const struct batch *b = batch_queue_first(&sv->queue);
+
+    if (b == NULL || b->patient_op != COORD__V1__COMMAND__OP_ACQUIRE)
+        return;
+    for (uint32_t i = 0; i < b->commands_count && service_batch_waits(sv); i++) {
+        Coord__V1__Command *command = batch_command(b, i);
+        const Coord__V1__Acquire *a = command->acquire;
+
+        CHECK(command->op_case == COORD__V1__COMMAND__OP_ACQUIRE && a->wait);
+        if (state_lock_line(sv->state, slice_of_string(a->path), a->mode) == 0)
+            batch_queue_hurry(&sv->queue);
+        coord__v1__command__free_unpacked(command, NULL);
+    }
 }
 
 static bool is_large(const struct service *sv, const struct batch *b)

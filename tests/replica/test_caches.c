@@ -95,6 +95,30 @@ static void test_caches__behind_a_write_that_waits_all_later_ones_of_its_session
     bench_free(b);
 }
 
+static void test_caches__a_read_behind_a_blocked_waiter_waits_for_no_release(void)
+{
+    struct bench *b = bench_new(1);
+    struct bench_session reader = keeper_new(b, 1), waiter = bench_session(b, 2);
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Acquire campaign = COORD__V1__ACQUIRE__INIT;
+
+    campaign.path = (char *)"/a";
+    campaign.handle = 1;
+    campaign.mode = COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+    campaign.wait = true;
+    campaign.on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+    write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
+    write.acquire = &campaign;
+    CU_ASSERT_EQUAL(bench_put(b, &waiter, 1, "/a", "1"), OK);
+    bench_acquire(b, &reader, 1, "/a", true);
+    CU_ASSERT_EQUAL(keeper_get(b, &reader, "/a").cached, 1);
+    bench_write(b, waiter.stream, 2, &write);
+    CU_ASSERT_EQUAL(keeper_get(b, &waiter, "/a").answers, 0);
+    keeper_say(b, &reader, keeper_hear(b, &reader).number, false, false);
+    CU_ASSERT_EQUAL(keeper_hear(b, &waiter).answers, 1);
+    bench_free(b);
+}
+
 /* An answer waits for the watches before it, and for nothing else. */
 static void test_caches__an_answer_waits_for_no_read(void)
 {
@@ -279,6 +303,7 @@ int main(int argc, char **argv)
         TEST(test_case_27__a_change_waits_until_it_is_forgotten),
         TEST(test_caches__who_does_not_forget_delays_a_change_by_one_lease_at_most),
         TEST(test_caches__behind_a_write_that_waits_all_later_ones_of_its_session_do),
+        TEST(test_caches__a_read_behind_a_blocked_waiter_waits_for_no_release),
         TEST(test_caches__an_answer_waits_for_no_read),
         TEST(test_caches__the_next_leader_waits_for_those_who_cached),
         TEST(test_caches__who_does_not_say_that_nothing_is_kept_gets_no_lease),
