@@ -6,6 +6,7 @@ const { Lease, remaining } = require("./lease.cjs");
 const { ask, renew, targetOf } = require("./renewal.cjs");
 const renewer = require("./renewer.cjs");
 const { Backoff, pauseLimit, wait } = require("./retry.cjs");
+const { Stop } = require("./stop.cjs");
 
 /**
  * @import { LockOptions, Work } from "../index.cjs"
@@ -136,7 +137,7 @@ class Claim {
   async hold(work, signal) {
     const granted = /** @type {Answer} */ (this.granted);
     const { path, ttl } = this.#terms;
-    const stop = new AbortController();
+    const stop = new Stop();
     const lease = new Lease(this.#terms, granted, (loss) => stop.abort(loss));
     const safeFor = () => {
       renewer.catchUp();
@@ -175,9 +176,7 @@ class Claim {
     clearTimeout(timer);
     signal?.removeEventListener("abort", forward);
     // Before the release, because the work may have left tasks behind.
-    stop.abort(
-      new CoordError("RELEASED", `"${path}": the work has ended, and the lock is released`),
-    );
+    stop.release(path);
 
     if (lease.lost) {
       const thrown = "cause" in outcome && outcome.cause !== lease.lost ? outcome : undefined;

@@ -49,11 +49,7 @@ function locate(address) {
       `the gateway's address "${address}" is not an HTTP URL, HOST:PORT or unix:/PATH`,
     );
   const { protocol, hostname, port } = urlToHttpOptions(url);
-  // Node 18 tries only the first address of a name, and the gateway listens on IPv4 by default.
-  return {
-    where: { protocol, hostname, port, autoSelectFamily: true },
-    prefix: url.pathname.replace(/\/$/, ""),
-  };
+  return { where: { protocol, hostname, port }, prefix: url.pathname.replace(/\/$/, "") };
 }
 
 /** @param {string} file */
@@ -160,15 +156,22 @@ class Gateway {
     const { address, where, prefix } = this.endpoint;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const request = this.#protocol.request({
-        ...where,
+      // A spread of `where` would make a slow object, which Node copies several times.
+      const options = {
+        protocol: where.protocol,
+        hostname: where.hostname,
+        port: where.port,
+        socketPath: where.socketPath,
+        // Node 18 tries only the first address of a name, and the gateway listens on IPv4 by default.
+        autoSelectFamily: true,
         method,
         signal,
         path: prefix + target,
         agent: this.#agent,
         lookup: isUrgent ? this.#addresses.remembered : this.#addresses.fresh,
-        headers: { ...this.endpoint.headers, ...headers },
-      });
+        headers: Object.assign({}, this.endpoint.headers, headers),
+      };
+      const request = this.#protocol.request(options);
       const timer = setTimeout(() => request.destroy(new Error("timed out")), timeout);
       const fail = (/** @type {NodeJS.ErrnoException} */ cause) => {
         clearTimeout(timer);

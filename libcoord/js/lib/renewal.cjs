@@ -45,13 +45,9 @@ async function ask(gateway, path, request) {
     throw gateway.refusal(path, response);
   gateway.heard(response);
   const until = { monotonic: sent.monotonic + body.safe_ms, wall: sent.wall + body.safe_ms };
-  return {
-    reason: "unknown",
-    text: "the gateway gives no reason",
-    ...body,
-    until,
-    received: now(),
-  };
+  const { id, state, token, sequencer, error } = body;
+  const { reason = "unknown", text = "the gateway gives no reason" } = body;
+  return { id, state, token, sequencer, error, reason, text, until, received: now() };
 }
 
 /**

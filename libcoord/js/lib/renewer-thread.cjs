@@ -3,7 +3,9 @@
 
 const { workerData } = require("node:worker_threads");
 
+const { Board } = require("./board.cjs");
 const { Gateway } = require("./gateway.cjs");
+const { now } = require("./lease.cjs");
 const { renew } = require("./renewal.cjs");
 
 /**
@@ -13,9 +15,13 @@ const { renew } = require("./renewal.cjs");
 
 // A lock that is released sooner costs no renewal.
 const FIRST_RENEWAL = 50;
+const SWEEP_PAUSE = FIRST_RENEWAL / 2;
 
 /** @type {import("node:worker_threads").MessagePort} */
-const port = workerData;
+const port = workerData.port;
+const board = new Board(workerData.memory);
+/** @type {NodeJS.Timeout | undefined} */
+let nextSweep;
 /** @type {Map<string, { timer: NodeJS.Timeout, ending?: AbortController }>} */
 const grants = new Map();
 
@@ -38,17 +44,32 @@ async function keep({ endpoint, addresses, resumes }, claim, ending) {
   gateway.close();
 }
 
-port.on("message", ({ knowledge, claim, stop }) => {
-  if (stop) {
-    clearTimeout(grants.get(stop)?.timer);
-    grants.get(stop)?.ending?.abort();
-    grants.delete(stop);
-    return;
-  }
+/** @param {string} offer */
+function take(offer) {
+  const { knowledge, claim, since } = JSON.parse(offer);
+  const age = Math.min(Math.max(now().monotonic - since, 0), FIRST_RENEWAL);
   const timer = setTimeout(() => {
     const ending = new AbortController();
     grants.set(claim.id, { timer, ending });
     void keep(knowledge, claim, ending.signal);
-  }, FIRST_RENEWAL);
+  }, FIRST_RENEWAL - age);
   grants.set(claim.id, { timer });
+}
+
+/** @param {string} id */
+function drop(id) {
+  clearTimeout(grants.get(id)?.timer);
+  grants.get(id)?.ending?.abort();
+  grants.delete(id);
+}
+
+function sweep() {
+  nextSweep = board.sweep(take) ? setTimeout(sweep, SWEEP_PAUSE) : undefined;
+}
+
+// An empty message asks for a sweep.
+port.on("message", ({ offer, stop }) => {
+  if (stop) drop(stop);
+  else if (offer) take(offer);
+  else nextSweep ??= setTimeout(sweep, SWEEP_PAUSE);
 });

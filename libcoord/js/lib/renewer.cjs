@@ -5,7 +5,9 @@
 const { join } = require("node:path");
 const { MessageChannel, Worker, receiveMessageOnPort } = require("node:worker_threads");
 
+const { Board } = require("./board.cjs");
 const { CoordError } = require("./errors.cjs");
+const { now } = require("./lease.cjs");
 
 /**
  * @import { Knowledge } from "./gateway.cjs"
@@ -13,10 +15,12 @@ const { CoordError } = require("./errors.cjs");
  * @import { Answer, Renewable } from "./renewal.cjs"
  */
 
-/** @type {Map<string, { lease: Lease, report: (error: CoordError) => void }>} */
+/** @type {Map<string, { lease: Lease, report: (error: CoordError) => void, slot?: number }>} */
 const grants = new Map();
 /** @type {import("node:worker_threads").MessagePort | undefined} */
 let port;
+/** @type {Board} */
+let board;
 /** @type {CoordError | undefined} */
 let broken;
 
@@ -31,8 +35,9 @@ function prepare() {
   if (broken) throw broken;
   if (port) return;
   const { port1, port2 } = new MessageChannel();
+  board = new Board();
   const worker = new Worker(join(__dirname, "renewer-thread.cjs"), {
-    workerData: port2,
+    workerData: { port: port2, memory: board.memory },
     transferList: [port2],
     execArgv: [], // a thread refuses some of the program's, such as --input-type
   });
@@ -58,14 +63,18 @@ function catchUp() {
  */
 function start(knowledge, claim, lease, report) {
   prepare();
-  grants.set(claim.id, { lease, report });
-  port?.postMessage({ knowledge, claim });
+  const offer = JSON.stringify({ knowledge, claim, since: Math.floor(now().monotonic) });
+  const slot = board.offer(offer);
+  grants.set(claim.id, { lease, report, slot });
+  if (slot === undefined) port?.postMessage({ offer });
+  else if (board.needsSweep()) port?.postMessage({});
 }
 
 /** @param {string} id */
 function stop(id) {
+  const slot = grants.get(id)?.slot;
   grants.delete(id);
-  port?.postMessage({ stop: id });
+  if (slot === undefined || !board.withdraw(slot)) port?.postMessage({ stop: id });
 }
 
 module.exports = { catchUp, prepare, start, stop };

@@ -17,6 +17,22 @@ new (require(library).Cell)().withLock("/pool", { ttl: 6000 }, async (grant) => 
   console.log(grant.signal.aborted ? "lost" : "held");
 });
 """
+# The grants outnumber the slots of the board, and each ends only when a renewal reports its loss.
+FILLS_THE_BOARD = """
+const library = process.argv[1], cell = new (require(library).Cell)();
+const count = require(library + "/lib/board.cjs").SLOTS + 2;
+let held = 0;
+const work = ({ signal }) => new Promise((resolve) => {
+  signal.onabort = resolve;
+  if (++held === count) console.log("held");
+});
+const hold = () => cell.withLock(process.argv[2], { shared: true, ttl: 60000 }, work).catch((error) => error.reason);
+Promise.all(Array.from({ length: count }, hold)).then((reasons) => console.log(...new Set(reasons)));
+"""
+ASKS_LATE = """
+new (require(process.argv[1]).Cell)().withLock("/late", (grant) => grant).then((grant) =>
+  console.log(grant.signal.aborted, grant.signal.reason.code, grant.signal === grant.signal, ...Object.keys(grant)));
+"""
 
 
 class JavaScript(scenarios.Suite):
@@ -28,6 +44,17 @@ class JavaScript(scenarios.Suite):
             call = self.hold(ttl_ms=60000)
             self.force()
             self.assertEqual(call.event("warned")["reason"], "revoked")
+
+    def test_grants_beyond_the_board_are_renewed(self):
+        with cell.Running(["node", "-e", FILLS_THE_BOARD, str(self.language.library), self.path],
+                          env=os.environ | {"COORD_GATEWAY": self.g.url}) as holders:
+            self.assertEqual(holders.line(seconds=30), "held")
+            self.force()
+            self.assertEqual(holders.line(1, seconds=30), "revoked")
+
+    def test_a_signal_that_is_first_read_after_the_release_is_aborted(self):
+        self.assertEqual(clients.succeed("node", "-e", ASKS_LATE, self.language.library, COORD_GATEWAY=self.g.url),
+                         "true RELEASED true token sequencer safeFor signal\n")
 
     def test_renewals_wait_for_no_lookup(self):
         os.mkfifo(fifo := self.language.top / "fifo")
