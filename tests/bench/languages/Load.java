@@ -19,15 +19,22 @@ public class Load {
     void run(String path) throws Exception;
   }
 
-  private record Service(Operation lock, Operation read) {}
+  private interface Lock {
+    AutoCloseable acquire(String path) throws Exception;
+
+    default void hold(String path, long workMs) throws Exception {
+      AutoCloseable grant = acquire(path);
+      TimeUnit.MILLISECONDS.sleep(workMs);
+      grant.close();
+    }
+  }
+
+  private record Service(Lock lock, Operation read) {}
 
   private static Service onCoord() {
     Cell cell = Cell.create();
     LockOptions options = LockOptions.defaults().transientNode();
-    return new Service(
-      path -> cell.lock(path, options).close(),
-      path -> cell.get(path).orElseThrow()
-    );
+    return new Service(path -> cell.lock(path, options), path -> cell.get(path).orElseThrow());
   }
 
   private static Service onZooKeeper(String endpoint) {
@@ -37,10 +44,10 @@ public class Load {
       .retryPolicy(new RetryOneTime(100))
       .build();
     client.start();
-    Operation lock = path -> {
+    Lock lock = path -> {
       InterProcessMutex mutex = new InterProcessMutex(client, path);
       mutex.acquire();
-      mutex.release();
+      return mutex::release;
     };
     return new Service(lock, path -> client.getData().forPath(path));
   }
@@ -60,17 +67,18 @@ public class Load {
     Service service = args.length > 0 ? onZooKeeper(args[0]) : onCoord();
     ExecutorService threads = Executors.newCachedThreadPool();
     for (Scanner input = new Scanner(System.in); input.hasNext();) {
-      boolean locks = input.next().equals("lock");
+      String kind = input.next();
       String path = input.next();
       int workers = input.nextInt();
       long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(input.nextLong());
       long pauseMs = input.nextLong();
+      long workMs = input.nextLong();
       List<Future<List<Long>>> running = new ArrayList<>();
       for (int worker = 0; worker < workers; worker++) {
         String prefix = path + "-" + worker;
-        Operation operation = locks
-          ? suffix -> service.lock.run(prefix + suffix)
-          : suffix -> service.read.run(path);
+        Operation operation = kind.equals("read")
+          ? suffix -> service.read.run(path)
+          : suffix -> service.lock.hold(kind.equals("lock") ? prefix + suffix : path, workMs);
         running.add(threads.submit(() -> work(operation, endNs, pauseMs)));
       }
       List<Long> times = new ArrayList<>();

@@ -18,6 +18,12 @@ import (
 
 type operation func(path string)
 
+// A locker holds a lock for the time of the work. Workers that share a path
+// give different contenders.
+type locker func(path string, contender int, work time.Duration)
+
+const maxContenders = 8
+
 var ctx = context.Background()
 
 func must(err error) {
@@ -26,10 +32,13 @@ func must(err error) {
 	}
 }
 
-func onCoord() (lock, read operation) {
+func onCoord() (lock locker, read operation) {
 	cell := coord.New("")
-	lock = func(path string) {
-		must(cell.WithLock(ctx, path, func(context.Context, coord.Grant) error { return nil }, coord.Transient))
+	lock = func(path string, _ int, work time.Duration) {
+		must(cell.WithLock(ctx, path, func(context.Context, coord.Grant) error {
+			time.Sleep(work)
+			return nil
+		}, coord.Transient))
 	}
 	read = func(path string) {
 		_, err := cell.Get(ctx, path)
@@ -38,7 +47,7 @@ func onCoord() (lock, read operation) {
 	return lock, read
 }
 
-func onEtcd(endpoint string) (lock, read operation) {
+func onEtcd(endpoint string) (lock locker, read operation) {
 	config := clientv3.Config{Endpoints: []string{endpoint}}
 	if folder := os.Getenv("ETCD_LOAD_TLS"); folder != "" {
 		var err error
@@ -48,11 +57,16 @@ func onEtcd(endpoint string) (lock, read operation) {
 	}
 	client, err := clientv3.New(config)
 	must(err)
-	session, err := concurrency.NewSession(client)
-	must(err)
-	lock = func(path string) {
-		mutex := concurrency.NewMutex(session, path)
+	// The mutexes of one session do not exclude each other.
+	var sessions [maxContenders]*concurrency.Session
+	for i := range sessions {
+		sessions[i], err = concurrency.NewSession(client)
+		must(err)
+	}
+	lock = func(path string, contender int, work time.Duration) {
+		mutex := concurrency.NewMutex(sessions[contender], path)
 		must(mutex.Lock(ctx))
+		time.Sleep(work)
 		must(mutex.Unlock(ctx))
 	}
 	read = func(path string) {
@@ -89,7 +103,8 @@ func measure(do func(worker, number int), workers int, duration, pause time.Dura
 }
 
 func main() {
-	var lock, read operation
+	var lock locker
+	var read operation
 	if len(os.Args) > 1 {
 		lock, read = onEtcd(os.Args[1])
 	} else {
@@ -97,13 +112,16 @@ func main() {
 	}
 	for {
 		var kind, path string
-		var workers, durationMs, pauseMs int
-		if _, err := fmt.Scanln(&kind, &path, &workers, &durationMs, &pauseMs); err != nil {
+		var workers, durationMs, pauseMs, workMs int
+		if _, err := fmt.Scanln(&kind, &path, &workers, &durationMs, &pauseMs, &workMs); err != nil {
 			return
 		}
 		do := func(int, int) { read(path) }
-		if kind == "lock" {
-			do = func(worker, number int) { lock(fmt.Sprintf("%s-%d-%d", path, worker, number)) }
+		switch kind {
+		case "contend":
+			do = func(worker, _ int) { lock(path, worker, time.Duration(workMs)*time.Millisecond) }
+		case "lock":
+			do = func(worker, number int) { lock(fmt.Sprintf("%s-%d-%d", path, worker, number), 0, 0) }
 		}
 		times := measure(do, workers, time.Duration(durationMs)*time.Millisecond, time.Duration(pauseMs)*time.Millisecond)
 		must(json.NewEncoder(os.Stdout).Encode(times))

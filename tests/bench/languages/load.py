@@ -29,7 +29,7 @@ def on_zookeeper(endpoint: str) -> Service:
 
 def measure(service: Service, line: str) -> list[int]:
     kind, path, *numbers = line.split()
-    workers, duration_ms, pause_ms = map(int, numbers)
+    workers, duration_ms, pause_ms, work_ms = map(int, numbers)
     end = time.perf_counter() + duration_ms / 1000
 
     def work(worker: int) -> list[int]:
@@ -41,6 +41,9 @@ def measure(service: Service, line: str) -> list[int]:
             if kind == "lock":
                 with service.lock(f"{path}-{worker}-{len(times)}"):
                     pass
+            elif kind == "contend":
+                with service.lock(path):
+                    time.sleep(work_ms / 1000)
             else:
                 service.read(path)
             times.append(round((time.perf_counter() - began) * 1e6))

@@ -4,34 +4,34 @@ import argparse
 import concurrent.futures
 import contextlib
 import http.client
-import os
-import pathlib
+import math
 import statistics
-import subprocess
 import threading
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+import client_servers
 import languages
-import services
-import sites
 import table
+from client_servers import Cell, Peer
 from intervals import Interval, interval
-from languages import Language, Shape
+from languages import Language, Program, Shape
 from machine import say
 from results import DRIFT
 from rows import RATE
-from workloads import ETCD, ETCD_TLS, OURS, OURS_TLS
 
 ORDERS = Shape("a lock for each order, 32 workers", "lock", 32, 0)
 READS = Shape("reads, 32 workers", "read", 32, 0)
 PACED = Shape("a lock every 100 ms, p50", "lock", 1, 100)
-SHAPES = ORDERS, READS, PACED
+CONTESTED = Shape("one lock, 8 workers", "contend", 8, 0)
+SHAPES = ORDERS, READS, PACED, CONTESTED
 SLOW_SYNC_MS, WRITERS = 300, 8
 BESIDE_WRITERS = Shape(f"a read beside {WRITERS} writers, with syncs of {SLOW_SYNC_MS} ms, p50", "read", 1, 10)
 TARGETS = {("Go", ORDERS): 2.0, ("Go", PACED): 0.9, ("Go", BESIDE_WRITERS): 2.0}
 TURN_S = 1.0
+STEADY = 0.97  # a warm-up ends with the turn that costs more than this share of the one before
+WARM_UP_TURNS_MAX = 12
 LEAD_IN_S = 0.2  # of untimed load, in which a client opens the connections and sessions that have lapsed
 
 
@@ -59,7 +59,8 @@ class Result(NamedTuple):
 
 def markdown(results: list[Result]) -> str:
     lines = ["| | client | Coord | compared with | its result | ratio |", "|---|---|--:|---|--:|--:|"]
-    for one in sorted(results, key=lambda one: (*SHAPES, BESIDE_WRITERS).index(one.shape)):
+    shapes = [one.shape for one in results]
+    for one in sorted(results, key=lambda one: shapes.index(one.shape)):
         means = map(statistics.geometric_mean, zip(*one.pairs))
         ours, other = (table.shown(one.shape.field, mean, table.PAGE_DIGITS) for mean in means)
         ratio = table.ratio_text(one.ratio, table.PAGE_DIGITS)
@@ -67,60 +68,49 @@ def markdown(results: list[Result]) -> str:
     return "\n".join(lines)
 
 
-def _alternate(ours: Callable[[], float], other: Callable[[], float], rounds: int) -> list[tuple[float, float]]:
+def alternate(ours: Callable[[], float], other: Callable[[], float], rounds: int) -> list[tuple[float, float]]:
     return [(ours(), other()) if number % 2 else (other(), ours())[::-1] for number in range(rounds)]
 
 
-def _turn(program: languages.Program, shape: Shape) -> float:
+def turn(program: Program, shape: Shape, seconds: float = TURN_S) -> float:
     program(shape, LEAD_IN_S)
-    return program(shape, TURN_S)
+    return program(shape, seconds).figure
+
+
+def warm_up(program: Program, shape: Shape, seconds: float) -> None:
+    """Loads a program that has a JIT compiler until its CPU time for an operation has stopped falling."""
+    last_s = math.inf
+    for _ in range(WARM_UP_TURNS_MAX):
+        done = program(shape, seconds / 2)
+        if (cost_s := done.cpu_s / done.operations) > STEADY * last_s:
+            return
+        last_s = cost_s
+    say(f"the client is not steady after {WARM_UP_TURNS_MAX} turns; raise --jit-seconds")
 
 
 @contextlib.contextmanager
-def _running(service: Any) -> Iterator[Any]:
-    try:
-        service.start()
-        service.warm_up(0.5)
-        yield service
-    finally:
-        service.stop()
-
-
-@contextlib.contextmanager
-def _cell(kind: type[services.Coord], options: argparse.Namespace, top: str) -> Iterator[dict[str, str]]:
-    """Starts five servers and a gateway. Yields the environment of their clients."""
-    with _running(kind(OURS if options.plain else OURS_TLS, options, f"{top}/cell", options.generator)) as own:
-        found = {"COORD_ENDPOINTS": own.endpoints, "COORD_TLS": own.user, "PYTHONPATH": f"{options.bin}/../python"}
-        command = f"{options.bin}/coordctl", "gateway", "--listen", f"{services.HOST}:0", "--no-token"
-        # The kernel shares the CPUs among Unix sessions, so the gateway gets its own, as each server does.
-        with subprocess.Popen(
-            command, stdout=subprocess.PIPE, text=True, env=os.environ | found, start_new_session=True
-        ) as gateway:
-            try:
-                yield found | {"COORD_GATEWAY": gateway.stdout.readline().strip()}
-            finally:
-                gateway.kill()
+def programs(command: list[str], own: Cell, peer: Peer) -> Iterator[tuple[Program, Program]]:
+    """Starts the program for Coord and for the peer, whose client is connected to its leader."""
+    environment = own.environment | {"ETCD_LOAD_TLS": peer.certificates}
+    with (
+        languages.program(command, **environment) as ours,
+        languages.program([*command, peer.leader_endpoint()], **environment) as other,
+    ):
+        yield ours, other
 
 
 def beside_peer(peer: str, commands: dict[Language, list[str]], options: argparse.Namespace, top: str) -> list[Result]:
-    """Measures the languages whose usual peer this is. The peer's client is connected to its leader."""
-    name, results = ETCD_TLS if peer == ETCD and not options.plain else peer, []
-    with _running(services.service(name, options, top)) as servers, _cell(services.Coord, options, top) as environment:
-        if peer != ETCD:
-            servers.warm_up(3 * options.jit_seconds)
+    """Measures the languages whose usual peer this is."""
+    results = []
+    with client_servers.peer(peer, options, top) as servers, client_servers.cell(options, top) as own:
         for language, command in commands.items():
-            with (
-                languages.program(command, **environment) as ours,
-                languages.program(
-                    [*command, servers.leader_endpoint()], ETCD_LOAD_TLS=servers.certificates, **environment
-                ) as other,
-            ):
+            with programs(command, own, servers) as (ours, other):
                 for shape in SHAPES:
                     say(f"{language.name}: {shape.label}")
-                    for program in (ours, other) if shape.field == RATE else ():
-                        program(shape, options.jit_seconds if language.has_jit else LEAD_IN_S)
+                    for program in (ours, other) if shape.field == RATE and language.has_jit else ():
+                        warm_up(program, shape, options.jit_seconds)
                     rounds = options.rounds * (2 if (language.name, shape) in TARGETS else 1)
-                    pairs = _alternate(partial(_turn, ours, shape), partial(_turn, other, shape), rounds)
+                    pairs = alternate(partial(turn, ours, shape), partial(turn, other, shape), rounds)
                     results.append(Result(language.name, shape, language.peer_client, pairs))
     return results
 
@@ -137,28 +127,21 @@ def _write(address: str, ended: threading.Event) -> None:
 
 def beside_writers(command: list[str], options: argparse.Namespace, top: str) -> Result:
     """Compares the reads of Go's program with and without other callers' writes to the same gateway."""
-    dials = pathlib.Path(top, "syncs")
-
-    class SlowDisks(services.Coord):
-        def _serve(self, number: int) -> list[str]:
-            return [f"{top}/fixed_sync", str(dials), *super()._serve(number)]
 
     def disturbed() -> float:
-        ended, address = threading.Event(), environment["COORD_GATEWAY"].removeprefix("http://")
+        ended, address = threading.Event(), own.environment["COORD_GATEWAY"].removeprefix("http://")
         with concurrent.futures.ThreadPoolExecutor(WRITERS) as threads:
             writers = [threads.submit(_write, address, ended) for _ in range(WRITERS)]
             try:
-                return _turn(reader, BESIDE_WRITERS)
+                return turn(reader, BESIDE_WRITERS)
             finally:
                 ended.set()
                 for writer in writers:
                     writer.result()
 
     say(BESIDE_WRITERS.label)
-    sites.build(top)
-    dials.write_bytes(sites.SYNC.pack(0, 0, 0))
-    with _cell(SlowDisks, options, top) as environment, languages.program(command, **environment) as reader:
-        with dials.open("r+b") as file:  # the servers have mapped it, so it must not shrink
-            file.write(sites.SYNC.pack(1000 * SLOW_SYNC_MS, 0, 0))
-        pairs = _alternate(disturbed, partial(_turn, reader, BESIDE_WRITERS), options.rounds)
+    syncs = client_servers.Syncs(top)
+    with client_servers.cell(options, top, syncs) as own, languages.program(command, **own.environment) as reader:
+        syncs.set(SLOW_SYNC_MS)
+        pairs = alternate(disturbed, partial(turn, reader, BESIDE_WRITERS), options.rounds)
     return Result("Go", BESIDE_WRITERS, "Coord without the writers", pairs)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 import installed
-from machine import run
+from machine import cpu_s_of, run
 from prepare import BUILD_S, ROOT
 from rows import P50, RATE
 from workloads import ETCD, ZOOKEEPER
@@ -22,6 +22,8 @@ from workloads import ETCD, ZOOKEEPER
 SOURCES = pathlib.Path(ROOT, "tests/bench/languages")
 NODE = "/bench/k000000"  # each service's warm-up creates it
 ANSWER_S = 90  # beyond the length of a turn
+CPUS = sorted(os.sched_getaffinity(0))
+CLIENT_CPU, SERVER_CPUS = CPUS[-1], CPUS[:-1] or CPUS
 _turn_numbers = itertools.count()
 
 
@@ -36,12 +38,12 @@ def _go(folder: str) -> list[str]:
     return [f"{folder}/load"]
 
 
-def _javascript(folder: str) -> list[str]:
+def javascript(folder: str, tree: str = ROOT) -> list[str]:
     npm = "npm", "ci", "--ignore-scripts", "--no-audit"
     packages = installed.registries.fetched("etcd3", SOURCES.glob("package*.json"), *npm)
     os.mkdir(f"{folder}/node_modules")
     os.symlink(packages / "node_modules/etcd3", f"{folder}/node_modules/etcd3")
-    os.symlink(f"{ROOT}/libcoord/js", f"{folder}/node_modules/coord-client")
+    os.symlink(f"{tree}/libcoord/js", f"{folder}/node_modules/coord-client")
     return ["node", "--no-deprecation", shutil.copy(SOURCES / "load.mjs", folder)]
 
 
@@ -67,7 +69,7 @@ class Language(NamedTuple):
 GO = Language("Go", ETCD, "etcd's clientv3", _go, False)
 ALL = [
     GO,
-    Language("JavaScript", ETCD, "etcd3", _javascript, True),
+    Language("JavaScript", ETCD, "etcd3", javascript, True),
     Language("Java", ZOOKEEPER, "Curator", _java, True),
     Language("Python", ZOOKEEPER, "kazoo", _python, False),
 ]
@@ -78,6 +80,7 @@ class Shape(NamedTuple):
     kind: str
     workers: int
     pause_ms: int
+    work_ms: int = 0  # under a contested lock
 
     @property
     def field(self) -> str:
@@ -85,24 +88,32 @@ class Shape(NamedTuple):
         return P50 if self.pause_ms else RATE
 
 
-Program = Callable[[Shape, float], float]  # runs the shape for so many seconds, and returns its figure
+class Turn(NamedTuple):
+    figure: float  # the rate or the latency, as the shape's field says
+    operations: int
+    cpu_s: float  # of all threads of the program
+
+
+Program = Callable[[Shape, float], Turn]  # runs the shape for so many seconds
 
 
 @contextlib.contextmanager
 def program(command: list[str], **environment: str) -> Iterator[Program]:
-    def turn(shape: Shape, seconds: float) -> float:
-        path = f"/bench/order-{next(_turn_numbers)}" if shape.kind == "lock" else NODE
-        began = time.monotonic()
-        print(shape.kind, path, shape.workers, round(1000 * seconds), shape.pause_ms, file=child.stdin, flush=True)
+    def turn(shape: Shape, seconds: float) -> Turn:
+        path = f"/bench/order-{next(_turn_numbers)}" if shape.kind != "read" else NODE
+        numbers = shape.workers, round(1000 * seconds), shape.pause_ms, shape.work_ms
+        began, spent_s = time.monotonic(), cpu_s_of([child.pid])
+        print(shape.kind, path, *numbers, file=child.stdin, flush=True)
         has_answered = select.select([child.stdout], [], [], seconds + ANSWER_S)[0]
         took = time.monotonic() - began
         if not has_answered or not (line := child.stdout.readline()):
             raise RuntimeError(f"{command[0]} has failed at: {shape.label}")
         times = json.loads(line)
-        return len(times) / took if shape.field == RATE else float(statistics.median(times))
+        figure = len(times) / took if shape.field == RATE else float(statistics.median(times))
+        return Turn(figure, len(times), cpu_s_of([child.pid]) - spent_s)
 
-    pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True, env=os.environ | environment) as child:
+    pipe, pinned = subprocess.PIPE, ["taskset", "--cpu-list", str(CLIENT_CPU), *command]
+    with subprocess.Popen(pinned, stdin=pipe, stdout=pipe, text=True, env=os.environ | environment) as child:
         try:
             yield turn
         finally:

@@ -65,6 +65,14 @@ def await_ends(pids: list[int]) -> None:
             select.select([process], [], [], STOP_S)
 
 
+def pin(pids: list[int], cpus: list[int]) -> None:
+    """Lets all threads of those processes, and their later children, run only on those CPUs."""
+    for pid in pids:
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(int(thread), cpus)
+
+
 def rss_kib(pid):
     with open(f"/proc/{pid}/status", encoding="latin-1") as file:
         for line in file:
