@@ -116,7 +116,7 @@ class Containers(unittest.TestCase):
         """Short sleeps and garbage collection are slow under emulation, so the daemon gets fewer of both."""
         self.guest.run(
             f"""echo 5000000 >/proc/self/timerslack_ns; ulimit -n 1048576
-            GOGC=400 setsid -f {command} >/srv/{command.split()[0]}.log 2>&1
+            GOGC=400 /usr/bin/setsid -f {command} >/srv/{command.split()[0]}.log 2>&1
             until [ -e {socket} ]; do sleep 1; done"""
         )
 
