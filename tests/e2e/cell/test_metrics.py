@@ -232,15 +232,15 @@ class Names(Case):
         return set(self.types) | {"coord_byzantine_view", "coord_byzantine_peer_lied"}  # tests/e2e/byzantine reads these two
 
     def test_the_server_has_each_metric_of_the_manual(self):
-        self.assert_none(self.named_in("docs/reference/metrics.md") - self.served(),
-                         "docs/reference/metrics.md names it, but the server lacks it. A released metric must stay")
+        self.assert_none(self.named_in("docs/operate/metrics.md") - self.served(),
+                         "docs/operate/metrics.md names it, but the server lacks it. A released metric must stay")
 
     @cell.not_replayed
     def test_each_metric_is_in_the_manual_and_the_dashboard(self):
         code = "".join(file.read_text() for file in [*ROOT.glob("coordd/metrics/*.c"), ROOT / "coordd/daemon/usage.c"])
         self.assert_none(set(re.findall(f'"({NAME.pattern})"', code)) ^ self.served(),
                          "give the cell in Names.setUpClass what makes the server show it, and name it in coordd/metrics/catalog.c")
-        self.assert_none(self.served() - self.named_in("docs/reference/metrics.md"), "add a row to docs/reference/metrics.md")
+        self.assert_none(self.served() - self.named_in("docs/operate/metrics.md"), "add a row to docs/operate/metrics.md")
         self.assert_none(self.served() - self.named_in(MONITORING / "dashboard.json"), "add a query to tools/monitoring/dashboard.json")
         self.assert_none(self.named_in(MONITORING / "dashboard.json", MONITORING / "alerts.yml", "docs/operating.md")
                          - self.served() - {"coord_zookeeper_has_leader", "coord_job_trouble", "coord_job_list_timestamp_seconds"},
