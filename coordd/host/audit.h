@@ -1,4 +1,4 @@
-/* audit.h - the audit log of one cell (docs/reference/monitoring.md).
+/* audit.h - the audit log of one cell (docs/operate/monitoring.md).
  *
  *   2027-01-09T10:00:00.120Z denied who=alice op=put path=/shop/stock list=/shop times=17
  *
