@@ -1,6 +1,6 @@
 /* rights.h - which rights a principal may have had, by the recorded changes of access lists.
  *
- * It follows docs/reference/access-lists.md. A change of unknown outcome may be in force from its
+ * It follows docs/operate/security.md. A change of unknown outcome may be in force from its
  * invocation on, so an answer is a set of rights: one bit for each. */
 #ifndef TESTS_HISTORY_RIGHTS_H
 #define TESTS_HISTORY_RIGHTS_H

@@ -1,5 +1,5 @@
 /* model_access.h - the access lists at every revision, and what they allow. It follows
- * docs/reference/access-lists.md and shares no code with coordd/state. */
+ * docs/operate/security.md and shares no code with coordd/state. */
 #ifndef TESTS_SIM_MODEL_ACCESS_H
 #define TESTS_SIM_MODEL_ACCESS_H
 
