@@ -1,5 +1,5 @@
 /* template.h - Mustache templates whose names are paths. Pure.
- * docs/reference/render.md has the syntax. */
+ * docs/use/render.md has the syntax. */
 #ifndef COORDCTL_RENDER_TEMPLATE_H
 #define COORDCTL_RENDER_TEMPLATE_H
 
