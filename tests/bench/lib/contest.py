@@ -24,6 +24,7 @@ from turns import FAILURES, Turns
 from workloads import CELLS, OURS, RELAYED, RELEASE, WORKLOADS
 
 PAGE = pathlib.Path(prepare.ROOT, "docs/reference/performance.md")
+COSTS_PAGE = pathlib.Path(prepare.ROOT, "tests/bench/README.md")
 ENDINGS = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
 
 
@@ -140,6 +141,7 @@ def _write_page(results: Results, tables: list[Table], out: str) -> None:
         page = table.filled(page, results, each)
     PAGE.write_text(page, encoding="utf-8")
     if COMPARISON in tables:
+        COSTS_PAGE.write_text(table.filled(COSTS_PAGE.read_text("utf-8"), results, COMPARISON), "utf-8")
         machine.run([f"{prepare.ROOT}/tests/bench/plot", "--in", out], prepare.INSTALL_S)
 
 

@@ -146,7 +146,7 @@ def agreement(one: Results, other: Results, rows: list[Row]) -> list[str]:
 
 def filled(page: str, results: Results, table: Table) -> str:
     """The page with new text between `<!-- NAME -->` or `<!-- NAME costs -->` and `<!-- end -->`."""
-    if f"<!-- {table.name} -->" not in page:
+    if f"<!-- {table.name} " not in page:
         raise RuntimeError(f"the page has no place for the table {table.name}")
     if not _measured(results, table.rows):
         return page
