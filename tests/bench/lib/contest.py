@@ -23,8 +23,7 @@ from services import RELAY, generator_of
 from turns import FAILURES, Turns
 from workloads import CELLS, OURS, RELAYED, RELEASE, WORKLOADS
 
-PAGE = pathlib.Path(prepare.ROOT, "docs/reference/performance.md")
-COSTS_PAGE = pathlib.Path(prepare.ROOT, "tests/bench/README.md")
+PAGES = [pathlib.Path(prepare.ROOT, name) for name in ("docs/reference/performance.md", "tests/bench/README.md")]
 ENDINGS = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
 
 
@@ -34,7 +33,7 @@ def _options(description: str | None, rows: list[Row], out: str, jvm_warmup_s: f
                        ("resume", "add turns to the last run in --out"),
                        ("show", "print the tables of the last run in --out"),
                        ("as-page", "print tables as the manual has them, without targets and the last release"),
-                       ("page", f"write that run into {PAGE.name}")):
+                       ("page", "write that run into the pages that have its tables")):
         parser.add_argument(f"--{name}", action="store_true", help=text)
     parser.add_argument("--agree", metavar="FILE", help="compare that run with the last other one in FILE")
     parser.add_argument("--patience", type=float, help=argparse.SUPPRESS)  # of 0.3.0; it has no effect
@@ -136,12 +135,14 @@ def _measure(rows: list[Row], options: argparse.Namespace) -> Results:
 
 
 def _write_page(results: Results, tables: list[Table], out: str) -> None:
-    page = PAGE.read_text(encoding="utf-8")
+    pages = {path: path.read_text(encoding="utf-8") for path in PAGES}
     for each in tables:
-        page = table.filled(page, results, each)
-    PAGE.write_text(page, encoding="utf-8")
+        for path, page in pages.items():
+            if f"<!-- {each.name} " in page:
+                pages[path] = table.filled(page, results, each)
+    for path, page in pages.items():
+        path.write_text(page, encoding="utf-8")
     if COMPARISON in tables:
-        COSTS_PAGE.write_text(table.filled(COSTS_PAGE.read_text("utf-8"), results, COMPARISON), "utf-8")
         machine.run([f"{prepare.ROOT}/tests/bench/plot", "--in", out], prepare.INSTALL_S)
 
 
