@@ -68,4 +68,9 @@ def execute(name, program, *arguments):
     os.execvp("nsenter", [*enter, IMAGE / program, *arguments])
 
 
-{"run": run, "exec": execute}[sys.argv[1]](*sys.argv[2:])
+if sys.argv[1] == "run":
+    run(*sys.argv[2:])
+elif sys.argv[1] == "exec":
+    execute(*sys.argv[2:])
+else:
+    sys.exit(__doc__)

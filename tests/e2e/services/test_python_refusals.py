@@ -24,6 +24,8 @@ else:
 
 
 class Refusals(package.WithCell):
+    cell: secure.Secured
+
     @classmethod
     def setUpClass(cls):
         cls.cell = cls.enterClassContext(secure.Secured())
