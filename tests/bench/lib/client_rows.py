@@ -4,7 +4,6 @@ import argparse
 import concurrent.futures
 import contextlib
 import http.client
-import math
 import statistics
 import threading
 from collections.abc import Callable, Iterator
@@ -30,8 +29,8 @@ SLOW_SYNC_MS, WRITERS = 300, 8
 BESIDE_WRITERS = Shape(f"a read beside {WRITERS} writers, with syncs of {SLOW_SYNC_MS} ms, p50", "read", 1, 10)
 TARGETS = {("Go", ORDERS): 2.0, ("Go", PACED): 0.9, ("Go", BESIDE_WRITERS): 2.0}
 TURN_S = 1.0
-STEADY = 0.97  # a warm-up ends with the turn that costs more than this share of the one before
-WARM_UP_TURNS_MAX = 12
+STEADY = 0.97  # a warm-up ends when two turns in a row cost more than this share of the cheapest earlier one
+WARM_UP_TURNS_MAX = 15
 LEAD_IN_S = 0.2  # of untimed load, in which a client opens the connections and sessions that have lapsed
 
 
@@ -79,12 +78,12 @@ def turn(program: Program, shape: Shape, seconds: float = TURN_S) -> float:
 
 def warm_up(program: Program, shape: Shape, seconds: float) -> None:
     """Loads a program that has a JIT compiler until its CPU time for an operation has stopped falling."""
-    last_s = math.inf
+    costs: list[float] = []
     for _ in range(WARM_UP_TURNS_MAX):
-        done = program(shape, seconds / 2)
-        if (cost_s := done.cpu_s / done.operations) > STEADY * last_s:
+        done = program(shape, seconds / 3)
+        costs.append(done.cpu_s / done.operations)
+        if len(costs) > 2 and min(costs[-2:]) > STEADY * min(costs[:-2]):
             return
-        last_s = cost_s
     say(f"the client is not steady after {WARM_UP_TURNS_MAX} turns; raise --jit-seconds")
 
 
