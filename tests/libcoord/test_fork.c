@@ -154,6 +154,8 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_unlock_force(o->session, "/fork", DEADLINE_MS));
     REFUSED(coord_unlock_force_only(o->session, sequencer, DEADLINE_MS));
     NOTHING(coord_lock_sequencer(o->lock)[0] == '\0');
+    REFUSED(coord_lock_sleep(o->lock, 0));
+    NOTHING(coord_lock_session(o->lock) == NULL);
     NOTHING(coord_lock_token(o->lock) == 0);
     NOTHING(coord_lock_safe_ms(o->lock) == 0);
     coord_command *command = NULL;
@@ -208,6 +210,12 @@ static void use_watches_and_elections(const struct opened *o)
     NOTHING(coord_election_safe_ms(o->election) == 0);
 }
 
+static coord_error on_lead(void *context, coord_lock *lock)
+{
+    (void)context, (void)lock;
+    return COORD_OK;
+}
+
 static void use_sessions(const struct opened *o)
 {
     uint8_t secret[COORD_SECRET_BYTES] = {0}, none[COORD_SECRET_BYTES] = {0};
@@ -252,6 +260,12 @@ static void use_sessions(const struct opened *o)
     coord_keeper *keeper = NULL;
     REFUSED(coord_keeper_open(o->client, NULL, on_start, NULL, &keeper));
     REFUSED(coord_keeper_error(o->keeper));
+    REFUSED(coord_keeper_borrow(o->keeper, DEADLINE_MS, &(coord_session *){NULL}));
+    REFUSED(coord_keeper_lock(o->keeper, "/fork", NULL, DEADLINE_MS, &(coord_lock *){NULL}));
+    REFUSED(coord_lead(o->keeper, "/fork", "", 0, NULL, on_lead, NULL));
+    DONE(coord_keeper_return(o->session));
+    DONE(coord_keeper_stop(o->keeper));
+    DONE(coord_keeper_on_retry(o->keeper, NULL, NULL));
     REFUSED(coord_client_tls_error(o->client));
     REFUSED(coord_client_connect_error(o->client));
     REFUSED(coord_keeper_close(o->keeper, DEADLINE_MS));
@@ -359,11 +373,12 @@ static bool is_free_of_clients(const char *function)
         "coord_session_listing_free", "coord_status_free",
         "coord_txn_result_free",      "coord_version",
         "coord_member_list_free",     "coord_children_free",
-        "coord_client_open",          "coord_client_open_loop",
-        "coord_guardian_main",        "coord_lock_info_kept",
-        "coord_cell_listing_free",    "coord_activity_free",
-        "coord_evidence_free",        "coord_acl_listing_free",
-        "coord_quota_limit_of",       "coord_znode_free",
+        "coord_client_open",          "coord_keeper_connect",
+        "coord_client_open_loop",     "coord_guardian_main",
+        "coord_lock_info_kept",       "coord_cell_listing_free",
+        "coord_activity_free",        "coord_evidence_free",
+        "coord_acl_listing_free",     "coord_quota_limit_of",
+        "coord_znode_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

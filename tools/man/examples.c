@@ -151,11 +151,67 @@ static coord_error in_session(coord_error (*work)(coord_session *))
     return e;
 }
 
+static coord_error schedule(void *keeper, coord_lock *lock)
+{
+    for (int step = 0; coord_lock_sleep(lock, 100) == COORD_OK; step++) {
+        printf("leading as %s\n", coord_lock_sequencer(lock));
+        if (step == 2)
+            coord_keeper_stop(keeper); /* usually a signal handler calls this */
+    }
+    return COORD_OK;
+}
+static coord_error lead_until_stopped(coord_keeper *keeper)
+{
+    coord_error e = coord_lead(keeper, "/scheduler", "a:80", 4, NULL, schedule, keeper);
+    return e == COORD_ERR_CANCELLED ? COORD_OK : e;
+}
+
+static coord_error serve_request(coord_keeper *keeper)
+{
+    coord_lock *lock;
+    coord_error e = coord_keeper_lock(keeper, "/accounts/7", NULL, 30000, &lock);
+    if (e != COORD_OK)
+        return e;
+    coord_write_options fenced = COORD_WRITE_OPTIONS_INIT;
+    fenced.if_sequencer = coord_lock_sequencer(lock);
+    e = coord_set(coord_lock_session(lock), "/accounts/7", "paid", 4, &fenced, 5000, NULL);
+    coord_unlock(lock, 5000);
+    return e;
+}
+
+static coord_error delete_from_any_thread(coord_keeper *keeper)
+{
+    coord_session *session;
+    coord_error e = coord_keeper_borrow(keeper, 30000, &session);
+    if (e != COORD_OK)
+        return e;
+    e = coord_delete(session, "/accounts/7", NULL, 5000);
+    coord_keeper_return(session);
+    return e;
+}
+
+static void log_retry(void *file, coord_error error, const char *detail)
+{
+    fprintf(file, "warning: %s: %s\n", coord_error_name(error), detail);
+}
+static coord_error with_keeper(coord_error (*work)(coord_keeper *))
+{
+    coord_keeper *keeper;
+    coord_error e = coord_keeper_connect(NULL, NULL, NULL, &keeper);
+    if (e != COORD_OK)
+        return e;
+    coord_keeper_on_retry(keeper, log_retry, stderr);
+    e = work(keeper);
+    coord_keeper_close(keeper, 5000);
+    return e;
+}
+
 int main(void)
 {
     return in_session(work_alone) || in_session(try_then_wait) ||
            in_session(work_as_one_of_three) || in_session(lead_once) || in_session(store_colour) ||
            in_session(print_colour) || in_session(print_first_ten) ||
            in_session(delete_if_present) || in_session(report_once_a_day) ||
-           in_session(report_in_steps);
+           in_session(report_in_steps) || with_keeper(lead_until_stopped) ||
+           with_keeper(serve_request) || with_keeper(delete_from_any_thread);
 }

@@ -387,6 +387,7 @@ static void step(struct coord_session *s, struct client_event *event)
     }
     event->now_ns = now_ns();
     event->epoch = atomic_load(&s->client->epoch);
+    margin_check(s, event->now_ns); /* a renewal would hide that the margin had begun */
     client_session_step(s->pure, event, &s->out);
     if (s->out.epoch != 0)
         client_raise_epoch(s->client, s->out.epoch);
@@ -427,7 +428,9 @@ void session_settle(struct coord_session *s)
 {
     for (struct client_event event; s->transport->next(s, &event);)
         step(s, &event);
+    int64_t margin_ns = margin_wake_ns(s); /* first, so that no sleeper misses its beginning */
     int64_t wake_ns = ns_min(next_step_ns(s), calls_stepped(&s->calls));
+    wake_ns = ns_min(wake_ns, margin_ns);
     session_wake_at(s, ns_min(wake_ns, s->transport->wake_at(s)));
     commands_stepped(s);
     for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))

@@ -5,28 +5,15 @@
  *
  * The application's callbacks run without the mutex. Each is a callback of the current session, so
  * closing that session waits for it. */
+#define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
-#include "libcoord/src/ops/ops.h"
+#include "libcoord/src/io/unreached.h"
+#include "libcoord/src/keeper/keeper.h"
 
-enum { RETRY_MS = 250, CLOSE_MS = 5000 };
-
-struct coord_keeper {
-    atomic_uint references; /* the application's, and one of each call and each session */
-    pthread_mutex_t mutex;
-    coord_client *client;          /* counted */
-    coord_session_options options; /* the application's */
-    coord_start_callback *start;
-    void *context;
-    coord_session *current;  /* counted; the one that the application has, or NULL */
-    coord_session *next;     /* counted; open but not handed out, or NULL */
-    coord_session *previous; /* counted; replaced, but its last callbacks may be pending; or NULL */
-    bool closed;
-    coord_error error; /* why the application has no live session */
-    char detail[DETAIL_BYTES];
-};
+enum { RETRY_MS = 250 };
 
 static void set_error(coord_keeper *k, coord_error error, const char *detail)
 {
@@ -34,41 +21,47 @@ static void set_error(coord_keeper *k, coord_error error, const char *detail)
     (void)snprintf(k->detail, sizeof k->detail, "%s", detail);
 }
 
-static void keeper_unref(coord_keeper *k)
+coord_keeper *keeper_ref(coord_keeper *k)
+{
+    atomic_fetch_add(&k->references, 1);
+    return k;
+}
+
+void keeper_unref(coord_keeper *k)
 {
     if (atomic_fetch_sub(&k->references, 1) != 1)
         return;
     session_unref(k->previous);
     client_unref(k->client);
+    pthread_cond_destroy(&k->changed);
     pthread_mutex_destroy(&k->mutex);
     free(k);
 }
 
-static coord_keeper *enter(coord_keeper *k)
+coord_keeper *keeper_enter(coord_keeper *k)
 {
     atomic_fetch_add(&k->references, 1);
     pthread_mutex_lock(&k->mutex);
     return k;
 }
 
-static void leave(coord_keeper *k)
+void keeper_leave(coord_keeper *k)
 {
     pthread_mutex_unlock(&k->mutex);
     keeper_unref(k);
 }
 
-static void on_closed(void *context, const coord_result *result)
+void keeper_callback_begin(coord_keeper *k)
 {
-    (void)result;
-    keeper_unref(context);
+    k->calls_back = true;
+    pthread_mutex_unlock(&k->mutex);
 }
 
-/* Between enter and leave. */
-static void close_session(coord_keeper *k, coord_session *s)
+void keeper_callback_end(coord_keeper *k)
 {
-    if (s != NULL && coord_session_close_async(s, CLOSE_MS, on_closed, k) != COORD_OK)
-        atomic_fetch_sub(&k->references, 1);
-    session_unref(s);
+    pthread_mutex_lock(&k->mutex);
+    k->calls_back = false;
+    pthread_cond_broadcast(&k->changed);
 }
 
 /* ---- replacing the session: one call is in flight at a time ---- */
@@ -88,19 +81,19 @@ static void retry_later(coord_keeper *k)
 
 static void on_loss(void *context, coord_session *session, const coord_loss *loss)
 {
-    coord_keeper *k = enter(context);
+    coord_keeper *k = keeper_enter(context);
     if (!k->closed && k->options.on_loss != NULL) {
-        pthread_mutex_unlock(&k->mutex);
+        keeper_callback_begin(k);
         k->options.on_loss(k->options.context, session, loss);
-        pthread_mutex_lock(&k->mutex);
+        keeper_callback_end(k);
     }
-    leave(k);
+    keeper_leave(k);
 }
 
 static void proceed(coord_keeper *k)
 {
     if (coord_session_state_now(k->next) == COORD_SESSION_EXPIRED) {
-        close_session(k, k->next);
+        keeper_close_session(k, k->next);
         k->next = NULL;
     }
     CHECK(k->next == NULL || k->current != NULL); /* the first one is handed out at once */
@@ -111,10 +104,13 @@ static void proceed(coord_keeper *k)
     coord_error e = k->next == NULL ? coord_session_open_async(k->client, &o, on_done, k)
                                     : coord_session_exists_async(k->next, k->current->id,
                                                                  COORD_FOREVER, on_probed, k);
-    if (e == COORD_OK)
+    if (e == COORD_OK) {
         atomic_fetch_add(&k->references, 1);
-    else
-        retry_later(k);
+        return;
+    }
+    set_error(k, e, coord_error_detail());
+    keeper_report(k, e, k->detail);
+    retry_later(k);
 }
 
 static void hand_out(coord_keeper *k)
@@ -124,29 +120,34 @@ static void hand_out(coord_keeper *k)
     k->previous = session_ref(previous);
     k->current = current;
     k->next = NULL;
+    current->keeper = k;
+    if (k->stopped)
+        coord_session_interrupt(current);
     set_error(k, COORD_OK, "");
-    pthread_mutex_unlock(&k->mutex);
+    keeper_callback_begin(k);
     k->start(k->context, current);
-    pthread_mutex_lock(&k->mutex);
-    close_session(k, previous);
+    keeper_callback_end(k);
+    keeper_close_session(k, previous);
 }
 
 /* After each call; ends its reference. The mutex is held. */
 static void go_on(coord_keeper *k, bool previous_is_gone, coord_error error, const char *detail)
 {
     if (k->closed || dispatch_is_stopped(&k->client->dispatch)) {
-        close_session(k, k->next);
+        keeper_close_session(k, k->next);
         k->next = NULL;
     } else if (k->next != NULL && coord_session_state_now(k->next) != COORD_SESSION_EXPIRED &&
                previous_is_gone) {
         hand_out(k);
     } else if (error != COORD_OK) {
         set_error(k, error, detail);
+        if (error != COORD_ERR_EXPIRED) /* the wait for the previous session is no failure */
+            keeper_report(k, error, k->detail);
         retry_later(k);
     } else {
         proceed(k);
     }
-    leave(k);
+    keeper_leave(k);
 }
 
 /* Of an open, or of a pause. */
@@ -174,17 +175,20 @@ static void on_probed(void *context, const coord_result *result)
 
 static void on_state(void *context, coord_session *session, coord_session_state state)
 {
-    coord_keeper *k = enter(context);
+    coord_keeper *k = keeper_enter(context);
+    char refusal[DETAIL_BYTES];
+    if (state != COORD_SESSION_SAFE && unreached_refusal(k->client, refusal))
+        keeper_report(k, COORD_ERR_UNAVAILABLE, refusal);
     if (session == k->current && state == COORD_SESSION_EXPIRED)
         set_error(k, COORD_ERR_EXPIRED, "the session has expired and is not replaced yet");
     if (session == k->current && k->options.callback != NULL) {
-        pthread_mutex_unlock(&k->mutex);
+        keeper_callback_begin(k);
         k->options.callback(k->options.context, session, state);
-        pthread_mutex_lock(&k->mutex);
+        keeper_callback_end(k);
     }
     if (session == k->current && state == COORD_SESSION_EXPIRED)
         proceed(k);
-    leave(k);
+    keeper_leave(k);
 }
 
 /* ---- the public calls ---- */
@@ -203,6 +207,11 @@ coord_error coord_keeper_open(coord_client *client, const coord_session_options 
     coord_keeper *k = check_calloc(1, sizeof *k);
     atomic_init(&k->references, 1);
     CHECK(pthread_mutex_init(&k->mutex, NULL) == 0);
+    pthread_condattr_t monotonic;
+    CHECK(pthread_condattr_init(&monotonic) == 0);
+    CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
+    CHECK(pthread_cond_init(&k->changed, &monotonic) == 0);
+    pthread_condattr_destroy(&monotonic);
     k->client = client;
     atomic_fetch_add(&client->references, 1);
     k->options = *options;
@@ -210,9 +219,35 @@ coord_error coord_keeper_open(coord_client *client, const coord_session_options 
     k->context = context;
     set_error(k, COORD_ERR_UNAVAILABLE, "the first session is not open yet");
     *ret_keeper = k;
-    proceed(enter(k));
-    leave(k);
+    proceed(keeper_enter(k));
+    keeper_leave(k);
     detail_clear();
+    return COORD_OK;
+}
+
+static void start_nothing(void *context, coord_session *session)
+{
+    (void)context, (void)session;
+}
+
+coord_error coord_keeper_connect(const char *endpoints, const coord_client_options *client_options,
+                                 const coord_session_options *session_options,
+                                 coord_keeper **ret_keeper)
+{
+    if (ret_keeper == NULL)
+        return fail_null("ret_keeper");
+    coord_client_options at_once = *client_options_or_default(client_options);
+    coord_session_options late = *session_options_or_default(session_options);
+    at_once.flags |= COORD_CLIENT_NO_WAIT;
+    late.lets_go_late = true;
+    coord_client *client = NULL;
+    coord_error e = session_options_check(&late);
+    if (e == COORD_OK)
+        e = coord_client_open(endpoints, &at_once, &client);
+    if (e != COORD_OK)
+        return e;
+    CHECK(coord_keeper_open(client, &late, start_nothing, NULL, ret_keeper) == COORD_OK);
+    (*ret_keeper)->owns_client = true;
     return COORD_OK;
 }
 
@@ -228,56 +263,4 @@ coord_error coord_keeper_error(coord_keeper *keeper)
     e = keeper->error == COORD_OK ? COORD_OK : fail(keeper->error, "%s", keeper->detail);
     pthread_mutex_unlock(&keeper->mutex);
     return e;
-}
-
-struct closing {
-    coord_keeper *keeper;
-};
-
-static coord_error current_closed(struct call *c, coord_error e)
-{
-    const struct closing *closing = c->state;
-    coord_session *previous = closing->keeper->previous;
-    if (previous != NULL && !c->is_async)
-        dispatch_settle(&c->client->dispatch, previous);
-    session_unref(c->session);
-    keeper_unref(closing->keeper);
-    return call_yield(c, e);
-}
-
-static coord_error close_keeper(struct call *c, coord_keeper *k, int64_t deadline_ms)
-{
-    if (k == NULL)
-        return c->is_async ? fail_null("keeper") : COORD_OK;
-    c->essential = true;
-    coord_error e = call_begin_client(c, k->client, deadline_ms);
-    if (e != COORD_OK)
-        return e;
-    pthread_mutex_lock(&k->mutex);
-    coord_session *current = k->current;
-    k->closed = true;
-    coord_client_cancel(k->client, k);
-    close_session(k, k->next);
-    k->current = k->next = NULL;
-    if (current != NULL) {
-        struct closing *closing = call_state(c, sizeof *closing);
-        closing->keeper = k;
-        call_move(c, current);
-        call_then(c, current_closed);
-    }
-    leave(k);
-    return current != NULL ? op_session_close(c) : COORD_OK;
-}
-
-coord_error coord_keeper_close(coord_keeper *keeper, int64_t deadline_ms)
-{
-    struct call c = {.is_async = false};
-    return call_run(&c, close_keeper(&c, keeper, deadline_ms));
-}
-
-coord_error coord_keeper_close_async(coord_keeper *keeper, int64_t deadline_ms,
-                                     coord_done_callback *done, void *context)
-{
-    struct call *c = call_new(done, context);
-    return call_run(c, close_keeper(c, keeper, deadline_ms));
 }

@@ -87,6 +87,7 @@ static bool is_inherited(const struct coord_lock *lock)
 void lock_free(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
+    struct coord_session *loan = lock_give_loan(lock);
     if (!is_inherited(lock)) {
         pthread_mutex_lock(&s->mutex);
         list_remove(&lock->place);
@@ -96,6 +97,7 @@ void lock_free(struct coord_lock *lock)
     coord_node_close(lock->node);
     free(lock->sequencer);
     free(lock);
+    coord_keeper_return(loan);
 }
 
 bool locks_revoked(struct coord_session *s, uint64_t handle)
@@ -122,14 +124,21 @@ bool lock_is_revoked(const struct coord_lock *lock)
     return lock != NULL;
 }
 
-bool coord_lock_lost(coord_lock *lock)
+bool lock_is_lost(const struct coord_lock *lock, int64_t now)
+{
+    struct coord_session *s = lock->node->session;
+    margin_check(s, now);
+    return lock_is_revoked(lock) || lock->deleted || lock->ends_ns != 0 || s->closed ||
+           s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED;
+}
+
+bool coord_lock_lost(const coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))
         return true;
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
-    bool lost = lock_is_revoked(lock) || lock->deleted || s->closed ||
-                s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED;
+    bool lost = lock_is_lost(lock, now_ns());
     pthread_mutex_unlock(&s->mutex);
     return lost;
 }
@@ -155,7 +164,12 @@ uint64_t coord_lock_token(const coord_lock *lock)
     return lock == NULL || is_inherited(lock) ? 0 : lock->generation;
 }
 
-int64_t coord_lock_safe_ms(coord_lock *lock)
+coord_session *coord_lock_session(const coord_lock *lock)
+{
+    return lock == NULL || is_inherited(lock) ? NULL : lock->node->session;
+}
+
+int64_t coord_lock_safe_ms(const coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))
         return 0;
@@ -163,6 +177,8 @@ int64_t coord_lock_safe_ms(coord_lock *lock)
     pthread_mutex_lock(&s->mutex);
     bool believed = !lock_is_revoked(lock) && lock->doubts_count == 0 && !s->closed;
     int64_t safe_ns = believed ? client_session_safe_ns(s->pure, now_ns()) : 0;
+    if (lock->ends_ns != 0)
+        safe_ns = ns_min(safe_ns, ns_max(lock->ends_ns - now_ns(), 0));
     pthread_mutex_unlock(&s->mutex);
     return safe_ns / NS_PER_MS;
 }

@@ -108,6 +108,16 @@ void lock_free(struct coord_lock *lock); /* does not release it */
 struct coord_lock *lock_of(struct coord_session *s, uint64_t handle);
 /* Whether it, or a lock chained to it, was revoked. session.mutex is held. */
 bool lock_is_revoked(const struct coord_lock *lock);
+/* Does the work of coord_lock_lost. session.mutex is held. */
+bool lock_is_lost(const struct coord_lock *lock, int64_t now);
+/* Moves the caller's loan of the lock's session into the lock (keeper/margin.c). */
+void lock_take_loan(struct coord_lock *lock);
+/* Moves that loan back to the caller. Returns NULL if the lock is NULL or has none. */
+struct coord_session *lock_give_loan(struct coord_lock *lock);
+/* Marks a lock as lost if it has a loan. `lock` may be NULL. session.mutex is held. */
+void lock_warn(struct coord_lock *lock, int64_t now);
+/* Frees an election and returns its lock, whose release resigns (recipes/election.c). */
+struct coord_lock *election_into_lock(struct coord_election *election);
 /* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */
 coord_error lock_hand_out(struct coord_lock *lock);
 /* Before and after the holder deletes the node. Meanwhile the lock does not count as held. */

@@ -139,5 +139,8 @@ coord_error coord_unlock_async(coord_lock *lock, int64_t deadline_ms, coord_done
                                void *context)
 {
     struct call *c = call_new(done, context);
-    return call_run(c, lock_release(c, lock, deadline_ms));
+    struct coord_session *loan = lock_give_loan(lock); /* a close need not wait for the answer */
+    coord_error e = call_run(c, lock_release(c, lock, deadline_ms));
+    coord_keeper_return(loan);
+    return e;
 }

@@ -114,6 +114,13 @@ coord_error coord_resign_async(coord_election *election, int64_t deadline_ms,
     return call_run(c, resign(c, election, deadline_ms));
 }
 
+struct coord_lock *election_into_lock(struct coord_election *election)
+{
+    struct coord_lock *lock = election->lock;
+    free(election);
+    return lock;
+}
+
 const char *coord_election_sequencer(const coord_election *election)
 {
     return election == NULL ? "" : coord_lock_sequencer(election->lock);

@@ -1,0 +1,120 @@
+/* coord/keeper.h - blocking calls that outlive a session (docs/use/library.md).
+ * <coord/coord.h> includes this header and states the conventions. Since 0.10.
+ *
+ * A keeper replaces its session after each expiry, and any number of threads may share it. To end a
+ * program, call coord_keeper_stop, wait for those threads, and call coord_keeper_close. */
+#ifndef COORD_KEEPER_H
+#define COORD_KEEPER_H
+
+#include <coord/coord.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Opens a keeper with a client of its own. It returns at once, even if the cell is not running yet.
+ *
+ * @endpoints        as for coord_client_open. NULL reads the environment variable COORD_ENDPOINTS.
+ * @client_options   NULL for the defaults. COORD_CLIENT_NO_WAIT is implied.
+ * @session_options  NULL for the defaults. lets_go_late is implied.
+ * @ret_keeper       free with coord_keeper_close(), which also closes the client.
+ *
+ * Returns COORD_OK, COORD_ERR_INVALID or COORD_ERR_UNSUPPORTED, as coord_client_open does. */
+COORD_API COORD_MUST_USE coord_error
+coord_keeper_connect(const char *endpoints, const coord_client_options *client_options,
+                     const coord_session_options *session_options, coord_keeper **ret_keeper);
+
+/* Does a leader's work. It must return when coord_lock_sleep fails. @lock is borrowed, so do not
+ * release it. */
+typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
+
+/* Campaigns on @path through every outage, and runs @work whenever it has won. It resigns only
+ * after @work has returned. If the lock was lost by then, or @work returns COORD_ERR_JEOPARDY, it
+ * campaigns again. The lock counts as lost in the same cases as that of coord_keeper_lock.
+ *
+ * @keeper   of coord_keeper_connect, or one whose sessions have lets_go_late.
+ * @value    @length bytes that are published with each election, such as an address.
+ * @options  as for coord_campaign_with; may be NULL.
+ * @work     runs in the calling thread, and may block.
+ *
+ * Returns the result of @work if that has returned without a loss or a stop. Otherwise it returns:
+ *   COORD_ERR_CANCELLED   the keeper was stopped or closed. An error of @work takes precedence,
+ *                         unless the lock was lost.
+ *   COORD_ERR_PERMISSION  the cell refuses the campaign. The same goes for the other errors of
+ *                         coord_campaign that no outage or overload explains. */
+COORD_API COORD_MUST_USE coord_error coord_lead(coord_keeper *keeper, const char *path,
+                                                const void *value, size_t length,
+                                                const coord_lock_options *options,
+                                                coord_lead_callback *work, void *context);
+
+/* Acquires the lock of @path in the keeper's session. If that session expires during the wait, the
+ * call goes on in the next one. Threads exclude each other, and the lock is not reentrant.
+ *
+ * The lock also counts as lost once only a sixth of the lease is left, which is the time that the
+ * work has to stop. That is final: coord_lock_lost stays true, and coord_lock_safe_ms counts down.
+ *
+ * @keeper      of coord_keeper_connect, or one whose sessions have lets_go_late.
+ * @options     as for coord_lock_path; may be NULL.
+ * @timeout_ms  limits the whole call. 0 tries once, and COORD_FOREVER waits without a limit.
+ * @ret_lock    free with coord_unlock(). Until then, coord_keeper_close does not end its session.
+ *
+ * Returns COORD_OK, or the errors of coord_keeper_borrow and coord_lock_path, but never
+ * COORD_ERR_EXPIRED. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_lock(coord_keeper *keeper, const char *path,
+                                                       const coord_lock_options *options,
+                                                       int64_t timeout_ms, coord_lock **ret_lock);
+
+/* Sleeps under a lock, and wakes at once when the work must stop. It accepts any lock.
+ *
+ * @sleep_ms  0 only checks the lock, and COORD_FOREVER waits for a loss or a stop.
+ *
+ * Returns COORD_OK if the time has passed and the lock is safe for more than a sixth of the lease,
+ * which is 2 s by default. Otherwise it returns:
+ *   COORD_ERR_NOT_HELD   the lock is lost, as coord_lock_lost says.
+ *   COORD_ERR_JEOPARDY   less time is left, but the lock may become safe again. The locks of
+ *                        coord_lead and coord_keeper_lock are lost instead.
+ *   COORD_ERR_CANCELLED  the keeper was stopped or closed, or the session's calls were ended. */
+COORD_API COORD_MUST_USE coord_error coord_lock_sleep(const coord_lock *lock, int64_t sleep_ms);
+
+/* Returns the session that holds a lock, for reads and writes under that lock. For a lock of
+ * coord_lead or coord_keeper_lock, it is valid as long as the lock. Returns NULL for NULL. */
+COORD_API coord_session *coord_lock_session(const coord_lock *lock);
+
+/* Waits until the keeper has a session, and lends it to the caller. The pointer stays valid even if
+ * the session expires. Its calls then return COORD_ERR_EXPIRED, and you can borrow the next one.
+ *
+ * @ret_session  give it back with coord_keeper_return(), and do not close it.
+ *
+ * Returns COORD_OK, or:
+ *   COORD_ERR_UNAVAILABLE  the keeper had no session in time; the detail says why.
+ *   COORD_ERR_CANCELLED    the keeper was stopped or closed. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_borrow(coord_keeper *keeper, int64_t deadline_ms,
+                                                         coord_session **ret_session);
+/* Gives back a session of coord_keeper_borrow. Call it once for each loan, after all work under the
+ * locks that you took in it. It accepts NULL, and does not block. */
+COORD_API void coord_keeper_return(coord_session *session);
+
+/* Tells all users of a keeper to stop. A signal handler may call it, until the keeper is closed.
+ *
+ * From then on, coord_lead, coord_keeper_lock, coord_keeper_borrow and coord_lock_sleep return
+ * COORD_ERR_CANCELLED. The session is interrupted as by coord_session_interrupt, so work that must
+ * still write calls coord_session_resume first. Locks stay held until they are released.
+ * A later coord_keeper_close waits at most 0.4 s and three round trips for the cell. */
+COORD_API void coord_keeper_stop(coord_keeper *keeper);
+
+/* Hears of a failure that a keeper retries. @detail is valid during the call. It must not block. */
+typedef void coord_retry_callback(void *context, coord_error error, const char *detail);
+
+/* Reports the failures that a keeper retries, such as an unknown cell or a refused certificate.
+ *
+ * @callback  NULL writes them to stderr, and repeats the same line only once a minute. That is the
+ *            default once the keeper has been used for coord_lead, coord_keeper_lock or
+ *            coord_keeper_borrow.
+ * @context   must stay valid until the keeper is closed. */
+COORD_API void coord_keeper_on_retry(coord_keeper *keeper, coord_retry_callback *callback,
+                                     void *context);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,184 @@
+/* claim.c - locks and leaderships that are asked for again in each session of a keeper. They follow
+ * the rules of the other languages' clients (docs/reference/clients.md). */
+#include <stdio.h>
+
+#include "libcoord/src/keeper/keeper.h"
+
+enum { PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 2000, RESIGN_MS = 3000 };
+
+struct claim {
+    coord_keeper *keeper; /* counted */
+    const char *path;     /* borrowed for the call, like `options` and `value` */
+    const coord_lock_options *options;
+    bool elects, is_try;
+    const void *value;
+    size_t length;
+    int64_t deadline_ns;
+};
+
+/* A wrong argument must not wait for a cell. */
+static coord_error claim_check(const struct claim *claim)
+{
+    coord_error e = keeper_check(claim->keeper);
+    if (e == COORD_OK)
+        e = lock_options_check(claim->options);
+    if (e == COORD_OK)
+        e = check_content("value", claim->value, claim->length);
+    if (e != COORD_OK)
+        return e;
+    if (claim->elects && claim->options->shared)
+        return fail(COORD_ERR_INVALID, "options: an election cannot use a shared lock");
+    if (!claim->keeper->options.lets_go_late)
+        return fail(COORD_ERR_INVALID, "keeper: its sessions must have lets_go_late");
+    char *path = NULL;
+    e = path_take(claim->keeper->client, "path", claim->path, &path);
+    coord_free(path);
+    return e == COORD_ERR_UNAVAILABLE ? COORD_OK : e; /* the cell's name is not known yet */
+}
+
+static bool is_temporary(coord_error e)
+{
+    return e == COORD_ERR_EXPIRED || e == COORD_ERR_JEOPARDY || e == COORD_ERR_NOT_HELD ||
+           e == COORD_ERR_THROTTLED || e == COORD_ERR_UNAVAILABLE || e == COORD_ERR_TIMEOUT ||
+           e == COORD_ERR_MAYBE_APPLIED || e == COORD_ERR_CANCELLED || e == COORD_ERR_INSTANCE_GONE;
+}
+
+static coord_error claim_ask(const struct claim *claim, coord_session *s, coord_lock **ret_lock)
+{
+    if (claim->elects) {
+        coord_election *election = NULL;
+        coord_error e = coord_campaign_with(s, claim->path, claim->value, claim->length,
+                                            claim->options, COORD_FOREVER, &election);
+        if (e == COORD_OK)
+            *ret_lock = election_into_lock(election);
+        return e;
+    }
+    int64_t left_ms = claim->deadline_ns == NEVER_NS
+                          ? COORD_FOREVER
+                          : ns_max(claim->deadline_ns - now_ns(), 0) / NS_PER_MS + 1;
+    coord_lock_options options = *claim->options;
+    options.try_deadline_ms = left_ms;
+    return coord_lock_path(s, claim->path, &options, claim->is_try ? 0 : left_ms, ret_lock);
+}
+
+/* The lock takes over the loan of its session. */
+static coord_error claim_attempt(const struct claim *claim, coord_lock **ret_lock)
+{
+    coord_session *session = NULL;
+    coord_lock *lock = NULL;
+    coord_error e = keeper_borrow(claim->keeper, claim->deadline_ns, &session);
+    if (e == COORD_OK)
+        e = claim_ask(claim, session, &lock);
+    if (e != COORD_OK) {
+        coord_keeper_return(session);
+        return e;
+    }
+    lock_take_loan(lock);
+    if (coord_lock_sleep(lock, 0) != COORD_OK) {
+        (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
+        return fail(COORD_ERR_NOT_HELD, "the lock was lost as soon as it was granted");
+    }
+    *ret_lock = lock;
+    return COORD_OK;
+}
+
+/* Reports the thread's last error, and pauses. The pause is random, so that threads spread out. */
+static void claim_back_off(const struct claim *claim, coord_error e, int64_t pause_ms)
+{
+    char detail[DETAIL_BYTES];
+    uint32_t chance = 0;
+    (void)snprintf(detail, sizeof detail, "%.80s: %.160s", claim->path, coord_error_detail());
+    pthread_mutex_lock(&claim->keeper->mutex);
+    keeper_report(claim->keeper, e, detail);
+    pthread_mutex_unlock(&claim->keeper->mutex);
+    client_random(&chance, sizeof chance);
+    int64_t until_ns = deadline_of(pause_ms - chance % (pause_ms / 2));
+    keeper_pause(claim->keeper, ns_min(until_ns, claim->deadline_ns));
+}
+
+static coord_error claim_acquire(const struct claim *claim, coord_lock **ret_lock)
+{
+    for (int64_t pause_ms = PAUSE_MS_MIN;; pause_ms = ns_min(2 * pause_ms, PAUSE_MS_MAX)) {
+        coord_error e = claim_attempt(claim, ret_lock);
+        if (!is_temporary(e))
+            return e;
+        if (keeper_refusal(claim->keeper) != COORD_OK)
+            return COORD_ERR_CANCELLED;
+        if (now_ns() >= claim->deadline_ns)
+            return e == COORD_ERR_UNAVAILABLE || e == COORD_ERR_THROTTLED ? e : COORD_ERR_TIMEOUT;
+        claim_back_off(claim, e, pause_ms);
+    }
+}
+
+coord_error coord_keeper_lock(coord_keeper *keeper, const char *path,
+                              const coord_lock_options *options, int64_t timeout_ms,
+                              coord_lock **ret_lock)
+{
+    if (keeper == NULL || ret_lock == NULL)
+        return fail_null(keeper == NULL ? "keeper" : "ret_lock");
+    if (timeout_ms < COORD_FOREVER)
+        return fail(COORD_ERR_INVALID, "timeout_ms: is negative");
+    options = lock_options_or_default(options);
+    const struct claim claim = {.keeper = keeper_ref(keeper),
+                                .path = path,
+                                .options = options,
+                                .is_try = timeout_ms == 0,
+                                .deadline_ns = deadline_of(lock_deadline_ms(options, timeout_ms))};
+    coord_error e = claim_check(&claim);
+    if (e == COORD_OK)
+        e = claim_acquire(&claim, ret_lock);
+    keeper_unref(keeper);
+    return e;
+}
+
+/* ---- leading ---- */
+
+/* Resigns after work that has ended without a loss, and returns the result of coord_lead. */
+static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome)
+{
+    char detail[DETAIL_BYTES]; /* the release overwrites the thread's */
+    (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
+    bool is_stopped = keeper_refusal(k) != COORD_OK;
+    (void)coord_unlock(lock, is_stopped ? keeper_farewell_ms(k) : RESIGN_MS);
+    if (outcome != COORD_OK)
+        return fail(outcome, "%s", detail);
+    detail_clear();
+    return is_stopped ? keeper_refusal(k) : COORD_OK;
+}
+
+static coord_error lead(const struct claim *claim, coord_lead_callback *work, void *context)
+{
+    for (;;) {
+        coord_lock *lock = NULL;
+        coord_error e = claim_acquire(claim, &lock);
+        if (e != COORD_OK)
+            return e;
+        e = work(context, lock);
+        if (!coord_lock_lost(lock) && e != COORD_ERR_JEOPARDY)
+            return resign(claim->keeper, lock, e);
+        (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
+        e = check_process(claim->keeper->client); /* the work may have returned in a child */
+        if (e != COORD_OK)
+            return e;
+        claim_back_off(claim, fail(COORD_ERR_NOT_HELD, "the leadership was lost"), PAUSE_MS_MIN);
+    }
+}
+
+coord_error coord_lead(coord_keeper *keeper, const char *path, const void *value, size_t length,
+                       const coord_lock_options *options, coord_lead_callback *work, void *context)
+{
+    if (keeper == NULL || work == NULL)
+        return fail_null(keeper == NULL ? "keeper" : "work");
+    const struct claim claim = {.keeper = keeper_ref(keeper),
+                                .path = path,
+                                .options = lock_options_or_default(options),
+                                .elects = true,
+                                .value = value,
+                                .length = length,
+                                .deadline_ns = NEVER_NS};
+    coord_error e = claim_check(&claim);
+    if (e == COORD_OK)
+        e = lead(&claim, work, context);
+    keeper_unref(keeper);
+    return e;
+}

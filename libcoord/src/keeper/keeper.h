@@ -1,0 +1,86 @@
+/* keeper.h - the state of a keeper, as the files of this folder share it.
+ *
+ * A loan is one use of a session by a thread: a coord_keeper_borrow, or a lock of claim.c. It has a
+ * reference to the session and one to the keeper. keeper.mutex is taken before session.mutex.
+ *
+ * Invariant: a keeper ends its last session only when no loan is left. */
+#ifndef LIBCOORD_KEEPER_H
+#define LIBCOORD_KEEPER_H
+
+#include "libcoord/src/ops/ops.h"
+
+struct keeper_reports {
+    bool are_wanted;
+    bool is_queued;                 /* further reports are dropped meanwhile */
+    coord_retry_callback *callback; /* NULL stands for stderr */
+    void *context;
+    /* Only the callback queue uses these two, and it needs no mutex for them. */
+    char printed[DETAIL_BYTES];
+    int64_t printed_ns;
+};
+
+struct coord_keeper {
+    atomic_uint references; /* the application's, and one of each call, session and loan */
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;        /* signals a new session, a stop, or the end of a callback */
+    coord_client *client;          /* counted */
+    coord_session_options options; /* the application's */
+    coord_start_callback *start;
+    void *context;
+    coord_session *current;  /* counted; the one that the application has, or NULL */
+    coord_session *next;     /* counted; open but not handed out, or NULL */
+    coord_session *previous; /* counted; replaced, but its last callbacks may be pending; or NULL */
+    bool closed;
+    bool calls_back;   /* a callback of the application runs */
+    coord_error error; /* why the application has no live session */
+    char detail[DETAIL_BYTES];
+    struct keeper_reports reports;
+
+    /* loan.c */
+    atomic_uint loans_count; /* changes only under the mutex */
+    struct task stop;        /* has a reference while it is posted */
+    atomic_bool stop_posted, stop_wanted;
+    bool stopped; /* the session is interrupted, and the waiters are woken */
+
+    /* close.c */
+    coord_session *ending; /* counted; its close waits for the loans; or NULL */
+    bool lingers;          /* the close has returned, so the last loan ends `ending` */
+    bool owns_client;
+    atomic_uint closers_count; /* the last of them closes an owned client */
+    coord_done_callback *close_done;
+    void *close_context;
+};
+
+/* ---- keeper.c ---- */
+
+coord_keeper *keeper_ref(coord_keeper *k);
+void keeper_unref(coord_keeper *k);
+/* Takes a reference and the mutex. keeper_leave gives up both. */
+coord_keeper *keeper_enter(coord_keeper *k);
+void keeper_leave(coord_keeper *k);
+/* These two surround each callback of the application, and release the mutex for it. */
+void keeper_callback_begin(coord_keeper *k);
+void keeper_callback_end(coord_keeper *k);
+
+/* ---- loan.c ---- */
+
+/* Checks that the calling thread may wait for the keeper. */
+coord_error keeper_check(const coord_keeper *k);
+/* Returns COORD_ERR_CANCELLED after a stop or a close, and otherwise leaves the detail alone. */
+coord_error keeper_refusal(coord_keeper *k);
+coord_error keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
+/* Waits until the given time, or until a stop. */
+void keeper_pause(coord_keeper *k, int64_t until_ns);
+/* Returns how long a stopped keeper waits for an answer of the cell. */
+int64_t keeper_farewell_ms(const coord_keeper *k);
+
+/* ---- close.c and report.c; the caller holds the mutex and a reference ---- */
+
+/* Closes a session in the background, and ends the keeper's reference to it. `s` may be NULL. */
+void keeper_close_session(coord_keeper *k, coord_session *s);
+/* Continues a close that has waited for the last loan. */
+void keeper_loans_ended(coord_keeper *k);
+/* Queues the report of a failure that is retried. `detail` must not be the thread's own. */
+void keeper_report(coord_keeper *k, coord_error error, const char *detail);
+
+#endif

@@ -1,0 +1,291 @@
+/* test_keeper.c - the blocking calls of a keeper, against real servers. */
+#define _GNU_SOURCE
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "libcoord/src/keeper/keeper.h"
+#include "tests/libcoord/clients.h"
+#include "tests/libcoord/future.h"
+#include "tests/support/runner.h"
+
+enum { MS = 30000, SHORT_TTL_MS = 4000, LONG_TTL_MS = 60000 };
+
+static struct cell cell;
+static struct future f;
+static coord_keeper *keeper;
+static coord_client *client;
+static coord_session *rival;
+static int throttles_count;
+
+coord_error __real_lock_acquire(struct call *c, const struct lock_wish *wish);
+coord_error __wrap_lock_acquire(struct call *c, const struct lock_wish *wish);
+coord_error __wrap_lock_acquire(struct call *c, const struct lock_wish *wish)
+{
+    if (throttles_count == 0)
+        return __real_lock_acquire(c, wish);
+    throttles_count--;
+    return fail(COORD_ERR_THROTTLED, "too many calls");
+}
+
+static void connect_with(uint32_t ttl_ms)
+{
+    coord_session_options o = COORD_SESSION_OPTIONS_INIT;
+    o.ttl_ms = ttl_ms;
+    OK(coord_keeper_connect(cell.endpoints, NULL, &o, &keeper));
+}
+
+static coord_lock *take(const char *path)
+{
+    coord_lock *lock = NULL;
+    OK(coord_keeper_lock(keeper, path, NULL, MS, &lock));
+    return lock;
+}
+
+static bool rival_gets(const char *path, int64_t timeout_ms)
+{
+    coord_lock *lock = NULL;
+    return coord_lock_path(rival, path, NULL, timeout_ms, &lock) == COORD_OK &&
+           coord_unlock(lock, MS) == COORD_OK;
+}
+
+static coord_error lose_yield_and_fail(void *context, coord_lock *lock)
+{
+    int *terms_count = context;
+    if (++*terms_count == 1) {
+        OK(coord_session_kill_async(rival, coord_session_id(coord_lock_session(lock)), MS,
+                                    future_done, &f));
+        CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_NOT_HELD);
+        OK(future_wait(&f, COORD_OK));
+        return COORD_OK;
+    }
+    coord_stat stat;
+    return *terms_count == 2 ? COORD_ERR_JEOPARDY
+                             : coord_stat_get(coord_lock_session(lock), "/missing", MS, &stat);
+}
+
+static void test_keeper__a_leader_campaigns_until_its_work_returns_without_a_loss(void)
+{
+    int terms_count = 0;
+    connect_with(SHORT_TTL_MS);
+    throttles_count = 3;
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/terms", "a", 1, NULL, lose_yield_and_fail, &terms_count),
+                    COORD_ERR_NO_NODE);
+    CU_ASSERT(terms_count >= 3 && throttles_count == 0);
+    CU_ASSERT(rival_gets("/terms", MS));
+    OK(AWAIT(&f, coord_get_async, rival, "/terms", MS));
+    CU_ASSERT_STRING_EQUAL(f.text, "");
+    OK(AWAIT(&f, coord_keeper_close_async, keeper, MS));
+}
+
+static coord_error outlast_force_and_stop(void *context, coord_lock *lock)
+{
+    int *terms_count = context;
+    if (++*terms_count == 1) {
+        OK(coord_unlock_force_async(rival, "/late", MS, future_done, &f));
+        CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_NOT_HELD);
+    } else {
+        coord_keeper_stop(keeper);
+        CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_CANCELLED);
+        coord_session_resume(coord_lock_session(lock));
+        OK(coord_check_sequencer(coord_lock_session(lock), coord_lock_sequencer(lock), MS));
+        CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_CANCELLED);
+    }
+    CU_ASSERT(!rival_gets("/late", 300));
+    return COORD_OK;
+}
+
+static void test_keeper__a_leader_resigns_only_after_its_work(void)
+{
+    int terms_count = 0;
+    connect_with(LONG_TTL_MS);
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/late", "", 0, NULL, outlast_force_and_stop, &terms_count),
+                    COORD_ERR_CANCELLED);
+    OK(future_wait(&f, COORD_OK));
+    CU_ASSERT_EQUAL(terms_count, 2);
+    CU_ASSERT(rival_gets("/late", MS));
+    (void)coord_keeper_close(keeper, MS);
+}
+
+static void test_keeper__a_borrowed_session_outlives_its_replacement(void)
+{
+    coord_session *old = NULL;
+    coord_stat stat;
+    connect_with(SHORT_TTL_MS);
+    OK(coord_keeper_borrow(keeper, MS, &old));
+    OK(coord_session_kill(rival, coord_session_id(old), MS));
+    coord_lock *lock = take("/next");
+    CU_ASSERT(coord_session_id(coord_lock_session(lock)) > coord_session_id(old));
+    (void)coord_unlock(lock, MS);
+    CU_ASSERT_EQUAL(coord_keeper_close(keeper, 0), COORD_ERR_LOCK_HELD);
+    CU_ASSERT_EQUAL(coord_stat_get(old, "/", MS, &stat), COORD_ERR_EXPIRED);
+    coord_keeper_return(old);
+}
+
+static bool is_gone(void *id)
+{
+    return coord_session_exists(rival, *(uint64_t *)id, MS) == COORD_ERR_NO_NODE;
+}
+
+static void test_keeper__a_close_hands_on_no_lock_that_is_in_use(void)
+{
+    for (int way = 0; way < 3; way++) {
+        connect_with(LONG_TTL_MS);
+        coord_lock *lock = take("/used");
+        uint64_t id = coord_session_id(coord_lock_session(lock));
+        if (way == 0) {
+            OK(coord_keeper_close_async(keeper, COORD_FOREVER, future_done, &f));
+        } else {
+            CU_ASSERT_EQUAL(way == 1 ? coord_keeper_close(keeper, 50)
+                                     : AWAIT(&f, coord_keeper_close_async, keeper, 0),
+                            COORD_ERR_LOCK_HELD);
+        }
+        CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_CANCELLED);
+        CU_ASSERT(!rival_gets("/used", 300) && coord_lock_safe_ms(lock) > 0);
+        OK(coord_unlock(lock, MS));
+        if (way == 0)
+            OK(future_wait(&f, COORD_OK));
+        CU_ASSERT(eventually(is_gone, &id, MS));
+    }
+}
+
+static void *sleep_and_release(void *lock)
+{
+    coord_error e = coord_lock_sleep(lock, COORD_FOREVER);
+    return coord_unlock(lock, MS) == COORD_OK && e == COORD_ERR_CANCELLED ? &cell : NULL;
+}
+
+static void *wait_in_line(void *path)
+{
+    coord_lock *lock = NULL;
+    coord_error e = coord_keeper_lock(keeper, path, NULL, COORD_FOREVER, &lock);
+    return e == COORD_ERR_CANCELLED ? &cell : NULL;
+}
+
+static bool has_waiter(void *path)
+{
+    coord_stat stat;
+    return coord_stat_get(rival, path, MS, &stat) == COORD_OK && stat.lock_waiters_count == 1;
+}
+
+static void test_keeper__a_close_wakes_sleepers_and_waiters(void)
+{
+    char path[] = "/woken";
+    pthread_t threads[2];
+    coord_lock *none = NULL;
+    connect_with(LONG_TTL_MS);
+    CU_ASSERT_FATAL(pthread_create(&threads[0], NULL, sleep_and_release, take(path)) == 0);
+    CU_ASSERT_FATAL(pthread_create(&threads[1], NULL, wait_in_line, path) == 0);
+    CU_ASSERT_FATAL(eventually(has_waiter, path, MS));
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, path, NULL, 0, &none), COORD_ERR_LOCK_HELD);
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, path, NULL, 50, &none), COORD_ERR_TIMEOUT);
+    OK(coord_keeper_close(keeper, MS));
+    for (int i = 0; i < 2; i++) {
+        void *was_told = NULL;
+        CU_ASSERT(pthread_join(threads[i], &was_told) == 0 && was_told != NULL);
+    }
+}
+
+static bool is_renewed_or_over(void *session)
+{
+    return coord_session_safe_ms(session) > SHORT_TTL_MS / 2 ||
+           coord_session_state_now(session) >= COORD_SESSION_EXPIRED;
+}
+
+static void test_keeper__a_warning_is_final_only_for_the_keepers_locks(void)
+{
+    connect_with(SHORT_TTL_MS);
+    coord_lock *lock = take("/warned"), *plain = NULL;
+    coord_session *session = coord_lock_session(lock);
+    OK(coord_lock_path(session, "/plain", NULL, MS, &plain));
+    int64_t began_ms = now_ms();
+    OK(coord_lock_sleep(plain, 100));
+    CU_ASSERT(now_ms() - began_ms >= 90);
+    cell_signal_all(&cell, SIGSTOP);
+    CU_ASSERT_EQUAL(coord_lock_sleep(plain, MS), COORD_ERR_JEOPARDY);
+    (void)printf("measured: ms left at the warning: %d\n", (int)coord_lock_safe_ms(lock));
+    cell_signal_all(&cell, SIGCONT);
+    CU_ASSERT(eventually(is_renewed_or_over, session, MS));
+    CU_ASSERT_EQUAL(coord_lock_sleep(lock, 0), COORD_ERR_NOT_HELD);
+    CU_ASSERT(coord_lock_lost(lock) && coord_lock_safe_ms(lock) <= SHORT_TTL_MS / 6);
+    CU_ASSERT(!coord_lock_lost(plain) || coord_session_state_now(session) >= COORD_SESSION_EXPIRED);
+    (void)coord_unlock(plain, MS);
+    (void)coord_unlock(lock, MS);
+    (void)coord_keeper_close(keeper, MS);
+}
+
+static void test_keeper__a_command_that_is_ended_for_its_lease_loses_the_lock(void)
+{
+    char shell[] = "sh", option[] = "-c", script[] = "kill -KILL $PPID; exec sleep 600";
+    coord_command *command = NULL;
+    coord_command_end end;
+    connect_with(LONG_TTL_MS);
+    coord_lock *lock = take("/command");
+    OK(coord_command_start(lock, (char *[]){shell, option, script, NULL}, NULL, &command));
+    OK(coord_command_wait(command, MS, &end)); /* it has killed its guardian */
+    CU_ASSERT(end.cause == COORD_COMMAND_LEASE_LOW && coord_lock_lost(lock));
+    coord_command_close(command);
+    OK(coord_unlock(lock, MS));
+    OK(coord_keeper_close(keeper, MS));
+}
+
+static void stop_at_unknown_cell(void *context, coord_error error, const char *detail)
+{
+    if (error == COORD_ERR_UNAVAILABLE && strstr(detail, "unknown cell \"misspelt\"") != NULL)
+        coord_keeper_stop(context);
+}
+
+static void start_nothing(void *context, coord_session *session)
+{
+    (void)context, (void)session;
+}
+
+static void test_keeper__mistakes_are_made_known_without_a_session(void)
+{
+    coord_client_options o = COORD_CLIENT_OPTIONS_INIT;
+    coord_lock *lock = NULL;
+    o.cell = "misspelt";
+    CU_ASSERT_EQUAL(coord_keeper_connect("nowhere", NULL, NULL, &keeper), COORD_ERR_INVALID);
+    OK(coord_keeper_connect(cell.endpoints, &o, NULL, &keeper));
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "relative", NULL, MS, &lock), COORD_ERR_INVALID);
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, -2, &lock), COORD_ERR_INVALID);
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/a", "", 0, NULL, NULL, NULL), COORD_ERR_INVALID);
+    CU_ASSERT_EQUAL(coord_lock_sleep(NULL, 0), COORD_ERR_INVALID);
+    CU_ASSERT_EQUAL(coord_keeper_close(keeper, -2), COORD_ERR_INVALID);
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, 10, &lock), COORD_ERR_UNAVAILABLE);
+    coord_keeper_on_retry(keeper, stop_at_unknown_cell, keeper);
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, MS, &lock), COORD_ERR_CANCELLED);
+    OK(coord_keeper_close(keeper, MS));
+
+    OK(coord_keeper_open(client, NULL, start_nothing, NULL, &keeper));
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, MS, &lock), COORD_ERR_INVALID);
+    CU_ASSERT(strstr(coord_error_detail(), "lets_go_late") != NULL && lock == NULL);
+    OK(coord_keeper_close(keeper, MS));
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_keeper__a_leader_campaigns_until_its_work_returns_without_a_loss),
+        TEST(test_keeper__a_leader_resigns_only_after_its_work),
+        TEST(test_keeper__a_borrowed_session_outlives_its_replacement),
+        TEST(test_keeper__a_close_hands_on_no_lock_that_is_in_use),
+        TEST(test_keeper__a_close_wakes_sleepers_and_waiters),
+        TEST(test_keeper__a_warning_is_final_only_for_the_keepers_locks),
+        TEST(test_keeper__a_command_that_is_ended_for_its_lease_loses_the_lock),
+        TEST(test_keeper__mistakes_are_made_known_without_a_session),
+    };
+    coord_guardian_main(argc, argv);
+    if (!cell_start_steady(&cell))
+        return 1;
+    int result = 1;
+    coord_session_options lasting = COORD_SESSION_OPTIONS_INIT;
+    lasting.ttl_ms = LONG_TTL_MS;
+    if (coord_client_open(cell.endpoints, NULL, &client) == COORD_OK &&
+        coord_session_open(client, &lasting, &rival) == COORD_OK)
+        result = run_suite("keeper", cases, sizeof cases / sizeof cases[0], argc, argv);
+    (void)coord_session_close(rival, MS);
+    coord_client_close(client);
+    cell_stop(&cell);
+    return result;
+}
