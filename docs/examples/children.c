@@ -20,7 +20,7 @@ static void on_event(void *context, const coord_event *event)
 static void on_session(void *context, coord_session *session, coord_session_state state)
 {
     (void)context, (void)session;
-    if (state == COORD_SESSION_EXPIRED) /* no more events: the next call will say so */
+    if (state == COORD_SESSION_EXPIRED) /* no more events: begin anew in the next session */
         sem_post(&again);
 }
 
@@ -32,7 +32,7 @@ static coord_error name_all(coord_session *session, const char *path, uint64_t *
     puts("now there are");
     do {
         const char *after = page != NULL ? page->entries[page->count - 1].name : NULL;
-        error = coord_list(session, path, after, 0, 10000, &next);
+        error = coord_list(session, path, after, 0, COORD_FOREVER, &next);
         if (error != COORD_OK)
             break;
         if (page == NULL)
@@ -49,9 +49,7 @@ static coord_error name_all(coord_session *session, const char *path, uint64_t *
 
 int main(int argc, char **argv)
 {
-    coord_client *client;
-    coord_session *session;
-    coord_watch *watch;
+    coord_keeper *keeper;
     coord_session_options session_options = COORD_SESSION_OPTIONS_INIT;
     coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
     session_options.callback = on_session;
@@ -62,19 +60,20 @@ int main(int argc, char **argv)
     }
     if (sem_init(&again, 0, 0) != 0)
         return 1;
-    coord_error error = coord_client_open(argv[1], NULL, &client);
-    if (error == COORD_OK)
-        error = coord_session_open(client, &session_options, &session);
-    while (error == COORD_OK) {
-        error = name_all(session, argv[2], &options.from_revision);
+    coord_error error = coord_keeper_connect(argv[1], NULL, &session_options, &keeper);
+    while (error == COORD_OK || error == COORD_ERR_EXPIRED) {
+        coord_session *session = NULL;
+        coord_watch *watch = NULL;
+        error = coord_keeper_borrow(keeper, COORD_FOREVER, &session);
         if (error == COORD_OK)
-            error = coord_watch_open_with(session, argv[2], &options, on_event, NULL, 10000, NULL,
-                                          &watch);
-        if (error != COORD_OK)
-            break;
-        while (sem_wait(&again) != 0) /* a signal came */
+            error = name_all(session, argv[2], &options.from_revision);
+        if (error == COORD_OK)
+            error = coord_watch_open_with(session, argv[2], &options, on_event, NULL, COORD_FOREVER,
+                                          NULL, &watch);
+        while (error == COORD_OK && sem_wait(&again) != 0) /* a signal came */
             continue;
         coord_watch_close(watch);
+        coord_keeper_return(session);
     }
     fprintf(stderr, "%s: %s\n", argv[2], coord_error_text(error));
     return 1;

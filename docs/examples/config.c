@@ -9,15 +9,18 @@
 
 static char path[300];
 static const char *address;
-static coord_watch *watch;
+static coord_session *session;
+static coord_watch *config_watch, *own_watch;
 
-/* After an expiry the keeper starts over. A cancel means that the program is closing. */
+/* After an expiry the keeper starts over. The two other errors mean that the program is closing. */
 static void check(coord_error e, const char *detail)
 {
-    if (e == COORD_OK || e == COORD_ERR_EXPIRED || e == COORD_ERR_CANCELLED)
+    if (e == COORD_OK || e == COORD_ERR_EXPIRED || e == COORD_ERR_CANCELLED ||
+        e == COORD_ERR_MAYBE_APPLIED)
         return;
     fprintf(stderr, "config: %s\n", detail);
-    exit(1);
+    if (e != COORD_ERR_NODE_EXISTS) /* on_own_node tries again when the node has gone */
+        exit(1);
 }
 
 /* Other events have no value, and a newer event follows them. */
@@ -32,24 +35,41 @@ static void on_config(void *context, const coord_event *event)
 
 static void on_done(void *context, const coord_result *result)
 {
-    (void)context;
     check(result->error, result->detail);
     if (result->watch != NULL)
-        watch = result->watch;
+        *(coord_watch **)context = result->watch;
 }
 
-static void on_start(void *context, coord_session *session)
+/* After a crash, the node of the previous process stays until its lease has ended. */
+static void on_own_node(void *context, const coord_event *event)
 {
-    const uint32_t what = COORD_WATCH_CONTENT | COORD_WATCH_VALUE | COORD_WATCH_PRESENT;
+    if (event->kind != COORD_EVENT_PRESENT && event->kind != COORD_EVENT_DELETED)
+        return;
     coord_write_options ephemeral = COORD_WRITE_OPTIONS_INIT;
     ephemeral.flags = COORD_CREATE | COORD_EPHEMERAL | COORD_PARENTS;
-    coord_watch_close(watch); /* of the previous session */
-    watch = NULL;
+    coord_error e = coord_set_async(session, path, address, strlen(address), &ephemeral,
+                                    COORD_FOREVER, on_done, context);
+    check(e, coord_error_detail());
+}
+
+static void close_watches(void)
+{
+    coord_watch_close(config_watch);
+    coord_watch_close(own_watch);
+    config_watch = own_watch = NULL;
+}
+
+static void on_start(void *context, coord_session *fresh)
+{
+    (void)context;
+    const uint32_t what = COORD_WATCH_CONTENT | COORD_WATCH_VALUE | COORD_WATCH_PRESENT;
+    close_watches(); /* of the previous session */
+    session = fresh;
     coord_error e = coord_watch_open_async(session, "/demo/config", what, on_config, COORD_FOREVER,
-                                           on_done, context);
+                                           on_done, &config_watch);
     if (e == COORD_OK)
-        e = coord_set_async(session, path, address, strlen(address), &ephemeral, COORD_FOREVER,
-                            on_done, context);
+        e = coord_watch_open_async(session, path, what, on_own_node, COORD_FOREVER, on_done,
+                                   &own_watch);
     check(e, coord_error_detail());
 }
 
@@ -76,9 +96,10 @@ int main(int argc, char **argv)
     if (e == COORD_OK)
         e = coord_keeper_open(client, NULL, on_start, NULL, &keeper);
     check(e, coord_error_detail());
+    coord_keeper_on_retry(keeper, NULL, NULL); /* says on stderr why it has no session */
     sigwait(&ends, &(int){0});
-    coord_keeper_close(keeper, 5000);
-    coord_watch_close(watch);
+    coord_keeper_close(keeper, 2000);
+    close_watches();
     coord_client_close(client);
     return 0;
 }

@@ -60,12 +60,13 @@ static void follower_start(struct follower *f, const char *path)
     *f = (struct follower){.path = path};
     must(coord_client_open_loop(NULL, NULL, &f->client), NULL);
     must(coord_keeper_open(f->client, NULL, on_session, f, &f->keeper), NULL);
+    coord_keeper_on_retry(f->keeper, NULL, NULL); /* says on stderr why it has no session */
 }
 
 /* The loop must keep running until f->finished. */
 static void follower_stop(struct follower *f)
 {
     if (f->keeper != NULL)
-        must(coord_keeper_close_async(f->keeper, 5000, on_closed, f), NULL);
+        must(coord_keeper_close_async(f->keeper, 2000, on_closed, f), NULL);
     f->keeper = NULL;
 }

@@ -13,10 +13,11 @@
 
 enum { WORKERS = 3, DEADLINE_MS = 30000 };
 
-static void check(coord_error e)
+static coord_keeper *connect_or_exit(void)
 {
-    if (e == COORD_OK)
-        return;
+    coord_keeper *keeper;
+    if (coord_keeper_connect(NULL, NULL, NULL, &keeper) == COORD_OK)
+        return keeper;
     fprintf(stderr, "prefork: %s\n", coord_error_detail());
     exit(1);
 }
@@ -24,17 +25,39 @@ static void check(coord_error e)
 /* The generation of a write is unique in the cell. */
 static void serve(int listener)
 {
-    coord_client *client;
-    coord_session *session;
+    coord_keeper *keeper = connect_or_exit();
     coord_write_options create = COORD_WRITE_OPTIONS_INIT;
-    create.flags = COORD_CREATE;
-    check(coord_client_open(NULL, NULL, &client));
-    check(coord_session_open(client, NULL, &session));
+    create.flags = COORD_CREATE | COORD_PARENTS;
     for (int peer; (peer = accept(listener, NULL, NULL)) >= 0; close(peer)) {
+        coord_session *session = NULL;
         coord_stat stat;
-        check(coord_set(session, "/demo/ticket", "", 0, &create, DEADLINE_MS, &stat));
-        dprintf(peer, "%" PRIu64 "\n", stat.content_generation);
+        if (coord_keeper_borrow(keeper, DEADLINE_MS, &session) == COORD_OK &&
+            coord_set(session, "/demo/ticket", "", 0, &create, DEADLINE_MS, &stat) == COORD_OK)
+            dprintf(peer, "%" PRIu64 "\n", stat.content_generation);
+        else
+            fprintf(stderr, "prefork: no ticket: %s\n", coord_error_detail());
+        coord_keeper_return(session);
     }
+}
+
+/* Announces the address once in each session. After a crash, that fails until the lease of the
+ * previous process has ended. */
+static void announce(coord_keeper *keeper, int port)
+{
+    static uint64_t announced_in;
+    coord_session *session;
+    coord_write_options ephemeral = COORD_WRITE_OPTIONS_INIT;
+    ephemeral.flags = COORD_CREATE | COORD_EPHEMERAL | COORD_PARENTS;
+    char address[32];
+    size_t length = (size_t)snprintf(address, sizeof address, "127.0.0.1:%d", port);
+    if (coord_keeper_borrow(keeper, 500, &session) != COORD_OK)
+        return;
+    if (coord_session_id(session) == announced_in ||
+        coord_set(session, "/demo/server", address, length, &ephemeral, 2000, NULL) == COORD_OK)
+        announced_in = coord_session_id(session);
+    else
+        fprintf(stderr, "prefork: not announced yet: %s\n", coord_error_detail());
+    coord_keeper_return(session);
 }
 
 static bool start_worker(int listener)
@@ -65,25 +88,15 @@ int main(void)
     sigprocmask(SIG_BLOCK, &ends, NULL);
     signal(SIGPIPE, SIG_IGN);
 
-    coord_client *client;
-    coord_session *session;
-    coord_write_options ephemeral = COORD_WRITE_OPTIONS_INIT;
-    ephemeral.flags = COORD_CREATE | COORD_EPHEMERAL | COORD_PARENTS;
-    char address[32];
-    size_t length = (size_t)snprintf(address, sizeof address, "127.0.0.1:%d", ntohs(at.sin_port));
-    check(coord_client_open(NULL, NULL, &client));
-    check(coord_session_open(client, NULL, &session));
-    check(coord_set(session, "/demo/server", address, length, &ephemeral, DEADLINE_MS, NULL));
-
+    coord_keeper *keeper = connect_or_exit();
     int workers = 0;
     do {
         while (waitpid(-1, NULL, WNOHANG) > 0)
             workers--;
         while (workers < WORKERS && start_worker(listener))
             workers++;
-    } while (sigtimedwait(&ends, NULL, &(struct timespec){.tv_sec = 1}) < 0 &&
-             coord_session_state_now(session) != COORD_SESSION_EXPIRED);
-    check(coord_session_close(session, DEADLINE_MS));
-    coord_client_close(client);
+        announce(keeper, ntohs(at.sin_port));
+    } while (sigtimedwait(&ends, NULL, &(struct timespec){.tv_sec = 1}) < 0);
+    coord_keeper_close(keeper, 2000);
     return 0;
 }

@@ -68,6 +68,8 @@ int main(int argc, char **argv)
 {
     coord_client *client;
     coord_keeper *keeper;
+    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
+    options.lets_go_late = true; /* a revoked leadership passes on only after step_down */
     sigset_t ends;
     if (argc != 2) {
         fprintf(stderr, "usage: primary NAME\n");
@@ -80,20 +82,22 @@ int main(int argc, char **argv)
     sigaddset(&ends, SIGINT);
     sigprocmask(SIG_BLOCK, &ends, NULL);
     if (coord_client_open_loop(NULL, NULL, &client) != COORD_OK ||
-        coord_keeper_open(client, NULL, on_start, NULL, &keeper) != COORD_OK) {
+        coord_keeper_open(client, &options, on_start, NULL, &keeper) != COORD_OK) {
         fprintf(stderr, "primary: %s\n", coord_error_detail());
         return 1;
     }
+    coord_keeper_on_retry(keeper, NULL, NULL); /* says on stderr why it has no session */
     struct pollfd fds[] = {{.fd = coord_client_fd(client), .events = POLLIN},
                            {.fd = signalfd(-1, &ends, SFD_CLOEXEC), .events = POLLIN}};
     while (fds[1].revents == 0) {
-        if (poll(fds, 2, 200) == 0 || (election != NULL && coord_election_safe_ms(election) == 0))
-            work();
+        bool is_due = poll(fds, 2, 200) == 0;
         coord_client_dispatch(client);
+        if (is_due || (election != NULL && coord_election_safe_ms(election) == 0))
+            work();
     }
     coord_cancel(session, NULL); /* the campaign, whose context is NULL */
     step_down();
-    closed = coord_keeper_close_async(keeper, 5000, on_closed, NULL) != COORD_OK;
+    closed = coord_keeper_close_async(keeper, 500, on_closed, NULL) != COORD_OK;
     while (!closed && poll(fds, 1, -1) >= 0)
         coord_client_dispatch(client);
     coord_client_close(client);

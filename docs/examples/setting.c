@@ -4,24 +4,36 @@
 #include <coord/coord.h>
 #include <stdio.h>
 
+/* Waits through an outage, and asks again in the next session after an expiry. */
+static coord_error look_up(coord_keeper *keeper, const char *path, void **ret_value)
+{
+    coord_read_options options = COORD_READ_OPTIONS_INIT;
+    options.freshness = COORD_CACHED;
+    coord_error error;
+    do {
+        coord_session *session = NULL;
+        size_t length;
+        error = coord_keeper_borrow(keeper, COORD_FOREVER, &session);
+        if (error == COORD_OK)
+            error = coord_get_with(session, path, &options, COORD_FOREVER, ret_value, &length, NULL,
+                                   NULL);
+        coord_keeper_return(session);
+    } while (error == COORD_ERR_EXPIRED);
+    return error;
+}
+
 int main(int argc, char **argv)
 {
-    coord_client *client;
-    coord_session *session;
-    coord_read_options options = COORD_READ_OPTIONS_INIT;
+    coord_keeper *keeper;
     char line[256];
-    options.freshness = COORD_CACHED;
     if (argc != 3) {
         fprintf(stderr, "usage: setting ENDPOINTS PATH < LINES\n");
         return 2;
     }
-    coord_error error = coord_client_open(argv[1], NULL, &client);
-    if (error == COORD_OK)
-        error = coord_session_open(client, NULL, &session);
+    coord_error error = coord_keeper_connect(argv[1], NULL, NULL, &keeper);
     while (error == COORD_OK && fgets(line, sizeof(line), stdin) != NULL) {
         void *value;
-        size_t length;
-        error = coord_get_with(session, argv[2], &options, 10000, &value, &length, NULL, NULL);
+        error = look_up(keeper, argv[2], &value);
         if (error == COORD_ERR_NO_NODE) {
             printf("not set: %s", line);
             error = COORD_OK;
@@ -35,7 +47,6 @@ int main(int argc, char **argv)
         fprintf(stderr, "no setting: %s (%s)\n", coord_error_text(error), coord_error_detail());
         return 1;
     }
-    coord_session_close(session, 5000);
-    coord_client_close(client);
+    coord_keeper_close(keeper, 5000);
     return 0;
 }

@@ -2,14 +2,15 @@
  * have a shard, and the shard's lock makes sure that two never have it at once. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/signalfd.h>
 
 enum { SHARDS = 8 };
 
-/* Only callbacks use these, and they run one at a time. */
+/* Everything runs in the loop of main, so nothing needs a mutex. */
 static struct shard {
     coord_election *held; /* work on it only while coord_election_safe_ms(held) > 0 */
     bool wanted, pending;
@@ -17,13 +18,7 @@ static struct shard {
 static coord_session *session;
 static coord_watch *watch;
 static coord_done_callback on_done;
-
-static void drop(int i)
-{
-    printf("dropped %d\n", i);
-    coord_resign_async(shards[i].held, COORD_FOREVER, NULL, NULL);
-    shards[i].held = NULL;
-}
+static bool leaving, closed;
 
 static void balance(void)
 {
@@ -31,11 +26,14 @@ static void balance(void)
         struct shard *s = &shards[i];
         char path[32];
         snprintf(path, sizeof path, "/demo/shards/%d", i);
-        if (s->held != NULL && (!s->wanted || coord_election_safe_ms(s->held) == 0))
-            drop(i);
-        if (!s->wanted)
+        if (s->held != NULL && (leaving || !s->wanted || coord_election_safe_ms(s->held) == 0)) {
+            printf("dropped %d\n", i);
+            coord_resign_async(s->held, COORD_FOREVER, NULL, NULL);
+            s->held = NULL;
+        }
+        if (leaving || !s->wanted)
             coord_cancel(session, s);
-        else if (s->held == NULL && !s->pending)
+        else if (s->held == NULL && !s->pending && coord_session_safe_ms(session) > 0)
             s->pending = !coord_campaign_async(session, path, "", 0, COORD_FOREVER, on_done, s);
     }
 }
@@ -43,7 +41,7 @@ static void balance(void)
 static void check(coord_error e)
 {
     if (e == COORD_OK || e == COORD_ERR_EXPIRED || e == COORD_ERR_CANCELLED ||
-        e == COORD_ERR_NOT_HELD)
+        e == COORD_ERR_NOT_HELD || leaving)
         return;
     fprintf(stderr, "workers: %s\n", coord_error_text(e));
     exit(1);
@@ -62,7 +60,6 @@ static void on_done(void *context, const coord_result *r)
         const coord_child *member = &r->children->entries[i % r->children->count];
         shards[i].wanted = member->stat.owner_session == coord_session_id(session);
     }
-    balance();
 }
 
 static void on_change(void *context, const coord_event *event)
@@ -71,10 +68,10 @@ static void on_change(void *context, const coord_event *event)
         check(coord_children_get_async(session, "/demo/workers", COORD_FOREVER, on_done, context));
 }
 
-static void on_loss(void *context, coord_session *from, const coord_loss *loss)
+static void on_closed(void *context, const coord_result *r)
 {
-    (void)context, (void)from, (void)loss;
-    balance();
+    (void)context, (void)r;
+    closed = true;
 }
 
 static void on_start(void *context, coord_session *fresh)
@@ -96,16 +93,24 @@ int main(void)
     coord_client *client;
     coord_keeper *keeper;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.on_loss = on_loss;
+    options.lets_go_late = true; /* a revoked shard passes on only after it is dropped */
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);
     sigprocmask(SIG_BLOCK, &ends, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    check(coord_client_open(NULL, NULL, &client));
+    check(coord_client_open_loop(NULL, NULL, &client));
     check(coord_keeper_open(client, &options, on_start, NULL, &keeper));
-    sigwait(&ends, &(int){0});
-    coord_keeper_close(keeper, 5000); /* releases the shards and the membership */
+    coord_keeper_on_retry(keeper, NULL, NULL); /* says on stderr why it has no session */
+    struct pollfd fds[] = {{coord_client_fd(client), POLLIN, 0},
+                           {signalfd(-1, &ends, 0), POLLIN, 0}};
+    while (!leaving) {
+        leaving = poll(fds, 2, -1) > 0 && fds[1].revents != 0;
+        coord_client_dispatch(client);
+        balance(); /* the loop also wakes at a revocation, and when the lease runs out */
+    }
+    closed = coord_keeper_close_async(keeper, 500, on_closed, NULL) != COORD_OK;
+    while (!closed && poll(fds, 1, -1) >= 0)
+        coord_client_dispatch(client);
     coord_client_close(client);
-    return 0;
 }
