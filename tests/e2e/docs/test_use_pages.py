@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 from support import cell, manual
-from support.examples import build_program
+from support.examples import build_example, build_program, read
 from support.foreign_exports import consul, etcd
 
 
@@ -59,6 +59,12 @@ class Library(Page):
         program = self.start_program("Acquiring a lock")
         self.assertEqual(program.wait(), 0)
         self.assertRegex(program.said(), r"^working under \S+:/jobs/report\n$")
+
+    def test_the_leader_is_the_example_and_passes_its_test(self):
+        self.assertEqual(self.documented("Leading", "c"), read("docs/examples/lead.c"))
+        build_example("lead", self.folder)
+        self.names["7450"] = str(cell.free_ports(1))
+        self.assertIn("the leadership was lost", self.follow("Testing your program"))
 
     def test_linking(self):
         self.names.update({"build/release": os.path.dirname(cell.BIN), "docs/": cell.ROOT + "/docs/"})
