@@ -60,7 +60,8 @@ static coord_error lose_yield_and_fail(void *context, coord_lock *lock)
         return COORD_OK;
     }
     coord_stat stat;
-    return *terms_count == 2 ? COORD_ERR_JEOPARDY
+    const coord_error losses[] = {COORD_ERR_JEOPARDY, COORD_ERR_EXPIRED, COORD_ERR_STALE_SEQUENCER};
+    return *terms_count <= 4 ? losses[*terms_count - 2]
                              : coord_stat_get(coord_lock_session(lock), "/missing", MS, &stat);
 }
 
@@ -71,7 +72,7 @@ static void test_keeper__a_leader_campaigns_until_its_work_returns_without_a_los
     throttles_count = 3;
     CU_ASSERT_EQUAL(coord_lead(keeper, "/terms", "a", 1, NULL, lose_yield_and_fail, &terms_count),
                     COORD_ERR_NO_NODE);
-    CU_ASSERT(terms_count >= 3 && throttles_count == 0);
+    CU_ASSERT(terms_count >= 5 && throttles_count == 0);
     CU_ASSERT(rival_gets("/terms", MS));
     OK(AWAIT(&f, coord_get_async, rival, "/terms", MS));
     CU_ASSERT_STRING_EQUAL(f.text, "");

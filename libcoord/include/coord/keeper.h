@@ -29,8 +29,9 @@ coord_keeper_connect(const char *endpoints, const coord_client_options *client_o
 typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
 
 /* Campaigns on @path through every outage, and runs @work whenever it has won. It resigns only
- * after @work has returned. If the lock was lost by then, or @work returns COORD_ERR_JEOPARDY, it
- * campaigns again. The lock counts as lost in the same cases as that of coord_keeper_lock.
+ * after @work has returned. If the lock was lost by then, it campaigns again. The lock counts as
+ * lost in the same cases as that of coord_keeper_lock, and also if @work returns
+ * COORD_ERR_JEOPARDY, COORD_ERR_EXPIRED or COORD_ERR_STALE_SEQUENCER.
  *
  * @keeper   of coord_keeper_connect, or one whose sessions have lets_go_late.
  * @value    @length bytes that are published with each election, such as an address.

@@ -146,6 +146,12 @@ static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome
     return is_stopped ? keeper_refusal(k) : COORD_OK;
 }
 
+/* The cell can refuse a leader's write before the session hears of the loss. */
+static bool means_loss(coord_error e)
+{
+    return e == COORD_ERR_JEOPARDY || e == COORD_ERR_EXPIRED || e == COORD_ERR_STALE_SEQUENCER;
+}
+
 static coord_error lead(const struct claim *claim, coord_lead_callback *work, void *context)
 {
     for (;;) {
@@ -154,7 +160,7 @@ static coord_error lead(const struct claim *claim, coord_lead_callback *work, vo
         if (e != COORD_OK)
             return e;
         e = work(context, lock);
-        if (!coord_lock_lost(lock) && e != COORD_ERR_JEOPARDY)
+        if (!coord_lock_lost(lock) && !means_loss(e))
             return resign(claim->keeper, lock, e);
         (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
         e = check_process(claim->keeper->client); /* the work may have returned in a child */

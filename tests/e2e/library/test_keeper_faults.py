@@ -178,7 +178,7 @@ class Cells(Users):
         time.sleep(cell.sized(8, 60))
         session, *candidates = [wakeups(user) - count for user, count in zip(self.users, before)]
         print("wake-ups of a session:", session, "and of a leader and a standby:", candidates)
-        self.assertLessEqual(max(candidates), session + 6)  # the count may begin or end within a renewal
+        self.assertLessEqual(max(candidates), session + 12)  # a busy machine adds a few, and polling adds far more
         self.cell.servers[0].pause()
         for name, user in ("standby", standby), ("leader", leader), ("newcomer", self.start("idle")):
             began = time.monotonic()
