@@ -245,6 +245,31 @@ static void test_reconfiguration__two_members_with_cut_logs_prove_the_end_to_a_s
     end(f);
 }
 
+static struct blob *hang_after_the_receipt(struct fleet *f, const struct machine *from,
+                                           const struct machine *to, struct blob *frame)
+{
+    (void)to;
+    f->machines[SLOW].disk_hangs |= from->index == SLOW && frame->data[0] == BFT_FRAME_INPUTS;
+    return frame;
+}
+
+static void test_reconfiguration__a_member_that_waits_for_its_disk_keeps_its_state(void)
+{
+    struct fleet *f = fleet_new(1);
+
+    f->tamper = hang_after_the_receipt;
+    fleet_replace(f, fleet_join(f, OLD), EVERYBODY);
+    AWAIT(f, f->key_set.number == 2);
+    fleet_run(f, 5000);
+    CU_ASSERT_TRUE(f->machines[SLOW].disk_hangs);
+    CU_ASSERT_FALSE(f->machines[SLOW].replica->lost);
+    f->tamper = NULL;
+    f->machines[SLOW].disk_hangs = false;
+    fall_silent(f);
+    expect_service(f);
+    end(f);
+}
+
 /* It can still sign receipts. */
 static struct blob *slow_is_deaf(struct fleet *f, const struct machine *from,
                                  const struct machine *to, struct blob *frame)
@@ -661,6 +686,7 @@ int main(int argc, char **argv)
         TEST(test_reconfiguration__a_new_machine_stores_its_term_before_a_state),
         TEST(test_reconfiguration__the_end_needs_all_four_stayers_as_witnesses),
         TEST(test_reconfiguration__two_members_with_cut_logs_prove_the_end_to_a_slow_one),
+        TEST(test_reconfiguration__a_member_that_waits_for_its_disk_keeps_its_state),
         TEST(test_reconfiguration__the_old_machine_and_two_kept_roots_give_a_slow_member_its_state),
         TEST(test_reconfiguration__the_old_machine_gives_the_third_root_while_the_new_one_has_none),
         TEST(test_reconfiguration__a_member_that_fetched_the_last_state_keeps_its_root),

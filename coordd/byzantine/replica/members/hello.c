@@ -81,12 +81,15 @@ static void judge_own_directory(struct bft_replica *r, uint32_t member, struct s
 
 /* ---- key sets ---- */
 
+/* A member whose decided blocks wait for its own disk is not stalled. If two such members gave up
+ * their states, too few would be left to confirm a root beside a liar. */
 static bool is_stalled(struct bft_replica *r)
 {
     struct reconfiguration *s = &r->reconfiguration;
-    uint64_t decided = bft_status(r->bft).decided.slot;
+    const struct bft_status status = bft_status(r->bft);
+    const uint64_t decided = status.decided.slot;
 
-    if (s->behind_ns == NEVER_NS || s->behind_slot != decided) {
+    if (s->behind_ns == NEVER_NS || s->behind_slot != decided || status.logged < decided) {
         s->behind_ns = r->now_ns;
         s->behind_slot = decided;
     }
