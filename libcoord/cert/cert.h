@@ -20,6 +20,7 @@ enum {
     CERT_BACKDATE_SECONDS = 3600,
     CERT_BYZANTINE_MEMBERS = 5,
     CERT_KEY_BYTES = 65, /* an uncompressed point of P-256 */
+    CERT_PIN_BYTES = 32,
 };
 
 struct cert_spec {
@@ -70,6 +71,9 @@ bool cert_read_requested_key(const char *request, uint8_t ret[CERT_KEY_BYTES],
                              char why[CERT_WHY_BYTES]);
 /* Writes request.pem for the folder's key.pem. Makes the folder and the key if they are missing. */
 bool cert_request(const char *folder, char why[CERT_WHY_BYTES]);
+/* Gets the SHA-256 of the SubjectPublicKeyInfo in the folder's certificate. It fails unless that is
+ * the key of key.pem, because the CA could have certified a key of its own. */
+bool cert_read_pin(const char *folder, uint8_t ret[CERT_PIN_BYTES], char why[CERT_WHY_BYTES]);
 /* A members.pem pins the keys of a Byzantine cell: five public keys, that of member 1 first. */
 bool cert_read_members(const char *file, uint8_t ret[CERT_BYZANTINE_MEMBERS][CERT_KEY_BYTES],
                        char why[CERT_WHY_BYTES]);

@@ -5,6 +5,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
 #include "libcoord/cert/cert.h"
@@ -31,7 +32,8 @@
     X(a2i_GENERAL_NAME) X(EVP_PKEY_get_group_name) X(EVP_PKEY_get_octet_string_param) \
     X(PEM_read_PUBKEY) X(PEM_write_PUBKEY) X(X509_get_pubkey) X(PEM_read_X509_REQ) \
     X(PEM_write_X509_REQ) X(X509_REQ_new) X(X509_REQ_free) X(X509_REQ_set_pubkey) \
-    X(X509_REQ_get_pubkey) X(X509_REQ_sign) X(X509_REQ_verify) X(EVP_PKEY_set_utf8_string_param)
+    X(X509_REQ_get_pubkey) X(X509_REQ_sign) X(X509_REQ_verify) X(EVP_PKEY_set_utf8_string_param) \
+    X(SHA256) X(X509_get_X509_PUBKEY) X(i2d_X509_PUBKEY)
 /* clang-format on */
 
 extern struct crypto {

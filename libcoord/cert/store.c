@@ -220,8 +220,11 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
         spec.uris[0] = name;
     else
         spec.common_name = name;
-    return cert_issue(s->ca, ret_folder, &spec, s->why) &&
-           (spec.member == 0 || cert_copy_list(s->ca, s->crl, ret_folder, s->why));
+    if (!cert_issue(s->ca, ret_folder, &spec, s->why))
+        return false;
+    if (spec.member != 0)
+        return cert_copy_list(s->ca, s->crl, ret_folder, s->why);
+    return spec.request == NULL || cert_keep_request(spec.request, ret_folder, s->why);
 }
 
 /* A folder may serve a member that is restored from a backup older than the revocation. */

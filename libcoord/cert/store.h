@@ -38,7 +38,7 @@ struct cert_order {
     uint32_t days;       /* 0: the default */
     bool new_key;        /* for a member of a Byzantine cell, which otherwise keeps its key */
     bool is_operator;    /* an operator whose folder exists stays one without this */
-    const char *request; /* NULL, or the file with a member's own key */
+    const char *request; /* NULL, or the file with a member's or user's own key */
 };
 /* Makes or replaces the certificate of a name. The CA keeps its key. */
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
@@ -56,7 +56,14 @@ bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit v
 /* ---- byzantine/members.c ---- */
 
 /* What only one kind of cell allows. */
-enum cert_wish { WISH_MEMBER, WISH_OPERATOR, WISH_NEW_KEY, WISH_OLD_KEYS, WISH_RENEWAL };
+enum cert_wish {
+    WISH_MEMBER,
+    WISH_OPERATOR,
+    WISH_NEW_KEY,
+    WISH_OLD_KEYS,
+    WISH_RENEWAL,
+    WISH_REQUEST
+};
 bool cert_store_allows(struct cert_store *s, enum cert_wish wish, const char *name);
 /* Writes members.pem into the directory and into each member's folder. A member whose folder was
  * moved away keeps the key that the old file names. */
@@ -72,5 +79,15 @@ bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cer
  * cell's. Counts the other members that have no key yet. */
 bool cert_store_admits(struct cert_store *s, const char *name, const struct cert_order *order,
                        uint32_t *ret_missing_count);
+
+/* ---- byzantine/users.c ---- */
+
+/* Checks spec->request. Without one, a user who made their own key keeps it. */
+bool cert_store_fit_user_key(struct cert_store *s, const char *name, const struct cert_entry *old,
+                             struct cert_spec *spec);
+/* Returns whether this folder of the CA is that of a user who made their own key. */
+bool cert_has_own_key(const char *folder);
+/* Copies a user's request into their folder, which marks the key as their own. */
+bool cert_keep_request(const char *request, const char *folder, char why[CERT_WHY_BYTES]);
 
 #endif

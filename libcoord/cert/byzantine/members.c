@@ -127,8 +127,10 @@ bool cert_store_is_pinned(const struct cert_store *s)
 bool cert_store_fit_key(struct cert_store *s, const char *name, const struct cert_entry *old,
                         bool new_key, struct cert_spec *spec)
 {
-    if (!s->byzantine || spec->member == 0)
+    if (!s->byzantine)
         return true;
+    if (spec->member == 0)
+        return cert_store_fit_user_key(s, name, old, spec);
     if (spec->member > MEMBERS)
         return cert_fail(s->why, "a Byzantine cell has the members 1 to 5, and no %s", name);
     if (old == NULL && !new_key && spec->request == NULL && cert_store_is_pinned(s))
@@ -169,6 +171,9 @@ bool cert_store_allows(struct cert_store *s, enum cert_wish wish, const char *na
     if (wish == WISH_NEW_KEY && !has_pin)
         return cert_fail(s->why, "--new-key is for a member of a Byzantine cell; the CA keeps "
                                  "its key, and all others get a new one anyway");
+    if (wish == WISH_REQUEST && (!s->byzantine || has_pin || strcmp(name, "ca") == 0))
+        return cert_fail(s->why, "--request is for a user of a Byzantine cell; 'coordctl cert "
+                                 "sign' takes a member's request");
     if (wish == WISH_OLD_KEYS && !has_pin)
         return cert_fail(s->why, "--old-keys is for a member of a Byzantine cell");
     if (wish == WISH_RENEWAL && old != NULL && old->info.byzantine && old->info.revoked)

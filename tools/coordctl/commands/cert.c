@@ -1,4 +1,5 @@
-/* cert.c - cert new, user, member, request, sign, renew, revoke and show. They need no cell. */
+/* cert.c - cert new, user, member, request, sign, pin, renew, revoke and show. They need no cell.
+ */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/expiry.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/commands/byzantine/user_pin.h"
 
 static const struct option_row option_members = {.name = "members",
                                                  .kind = OPTION_IDS,
@@ -33,6 +35,11 @@ static const struct option_row option_ca_only = {
     .help = "no members: 'cert sign' adds those of a Byzantine cell"};
 static const struct option_row option_operator = {
     .name = "operator", .kind = OPTION_SWITCH, .help = "an operator of a Byzantine cell"};
+static const struct option_row option_request = {
+    .name = "request",
+    .kind = OPTION_TEXT,
+    .argument = "FILE",
+    .help = "a Byzantine cell's user brings their own key"};
 static const struct option_row option_new_key = {
     .name = "new-key",
     .kind = OPTION_SWITCH,
@@ -57,7 +64,7 @@ enum {
 struct job {
     const struct arguments *a;
     const char *name;    /* the second operand */
-    const char *request; /* of `cert sign` */
+    const char *request; /* of `cert sign` or --request; else NULL */
     struct cert_store store;
     struct table table;
     cJSON *array;
@@ -109,6 +116,8 @@ static int issue(struct job *j, const char *name, uint64_t days)
     if (info.member != 0)
         snprintf(text, sizeof text, "copy to %s of member %" PRIu32, folder_on_servers(j),
                  info.member);
+    else if (cert_has_own_key(folder))
+        snprintf(text, sizeof text, "send cert.pem and ca.pem to the user");
     else
         snprintf(text, sizeof text, "export COORD_TLS=%s", folder);
     add_row(j, folder, &info, info.is_ca ? "keep it off the servers" : text);
@@ -188,6 +197,12 @@ static int make_member(struct job *j)
     return issue_members(j, &members);
 }
 
+static bool take_request(struct job *j)
+{
+    j->request = option_text(j->a, &option_request);
+    return j->request == NULL || cert_store_allows(&j->store, WISH_REQUEST, j->name);
+}
+
 static int make_user(struct job *j)
 {
     const char *wrong = cert_check_user_name(j->name);
@@ -200,7 +215,7 @@ static int make_user(struct job *j)
         wrong = "is too long: the limit for an operator is 246 bytes";
     if (wrong != NULL)
         return complain(EXIT_USAGE, "the name '%.64s' %s", j->name, wrong);
-    if (is_operator && !cert_store_allows(&j->store, WISH_OPERATOR, j->name))
+    if (!take_request(j) || (is_operator && !cert_store_allows(&j->store, WISH_OPERATOR, j->name)))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     return issue_first(j, j->name);
 }
@@ -224,7 +239,7 @@ static int renew(struct job *j)
     uint32_t count;
     bool is_ca = strcmp(j->name, "ca") == 0 && cert_store_find(&j->store, "ca") != NULL;
     bool new_key = option_is_set(j->a, &option_new_key);
-    if (new_key && !cert_store_allows(&j->store, WISH_NEW_KEY, j->name))
+    if (!take_request(j) || (new_key && !cert_store_allows(&j->store, WISH_NEW_KEY, j->name)))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     int code = is_ca ? EXIT_DONE : visit_issued(j, CERT_COUNT, &count);
     const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
@@ -408,6 +423,8 @@ static int certs_renew(struct cell *cell, const struct arguments *a)
                         : complain(EXIT_USAGE, "cert renew: NAME or --all-members is missing");
     if (has_name || option_is_set(a, &option_new_key))
         return complain(EXIT_USAGE, "cert renew: --all-members takes no NAME and no --new-key");
+    if (option_text(a, &option_request) != NULL)
+        return complain(EXIT_USAGE, "cert renew: --all-members takes no --request");
     return run(cell, a, renew_members);
 }
 
@@ -440,7 +457,7 @@ static const struct command rows[] = {
      .form = {.operands = "DIR NAME",
               .operands_min = 2,
               .operands_max = 2,
-              .options = {&option_operator, &option_days}},
+              .options = {&option_operator, &option_request, &option_days}},
      .is_local = true,
      .run = certs_user},
     {.name = "cert member",
@@ -452,8 +469,8 @@ static const struct command rows[] = {
      .is_local = true,
      .run = certs_member},
     {.name = "cert request",
-     .summary = "make a Byzantine member's key, and a request for the CA",
-     .details = "Run it on the member's machine. It keeps a key.pem that DIR has already.\n",
+     .summary = "make a key for a Byzantine cell, and a request for the CA",
+     .details = "The member's party or the user runs it. It keeps a key.pem that DIR has.\n",
      .example = "cert request tls",
      .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
      .is_local = true,
@@ -469,16 +486,25 @@ static const struct command rows[] = {
               .options = {&option_new_key, &option_days}},
      .is_local = true,
      .run = certs_sign},
+    {.name = "cert pin",
+     .summary = "print a user's line for a Byzantine cell's admitted.txt",
+     .details = "DIR is the user's own folder, with cert.pem and key.pem. The line has the role,\n"
+                "the name, and the SHA-256 of the public key.\n",
+     .example = "cert pin certs/alice",
+     .form = {.operands = "DIR", .operands_min = 1, .operands_max = 1},
+     .is_local = true,
+     .run = user_pin_print},
     {.name = "cert renew",
      .summary = "replace a certificate: same name, new key",
      .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"
                 "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
-                "again, with a warning. A member of a Byzantine cell keeps its key.\n",
+                "again, with a warning. A member of a Byzantine cell keeps its key, and so\n"
+                "does a user whose key came from --request.\n",
      .example = "cert renew certs member-1",
      .form = {.operands = "DIR [NAME]",
               .operands_min = 1,
               .operands_max = 2,
-              .options = {&option_all_members, &option_new_key, &option_days}},
+              .options = {&option_all_members, &option_new_key, &option_request, &option_days}},
      .is_local = true,
      .run = certs_renew},
     {.name = "cert revoke",
