@@ -98,6 +98,14 @@ static BIO *open_file(const struct file *f, bool secret)
     return stream == NULL ? NULL : BIO_new_fp(stream, BIO_CLOSE);
 }
 
+BIO *tls_file_open(const char *path, char *why)
+{
+    struct file f;
+    (void)snprintf(f.path, sizeof f.path, "%s", path);
+    f.why = why;
+    return open_file(&f, false);
+}
+
 /* Given as the passphrase, so that OpenSSL does not ask on the terminal. */
 static char no_passphrase[] = "";
 

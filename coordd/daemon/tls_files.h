@@ -14,6 +14,9 @@ enum { TLS_FILE_BYTES_MAX = 16 * 1024 * 1024, TLS_FILE_LISTS_MAX = 256 };
 uint64_t tls_files_version(const char *dir);
 uint64_t tls_file_version(uint64_t seed, const char *path);
 
+/* Opens a regular file of a permitted size, or returns NULL. The caller frees the result. */
+BIO *tls_file_open(const char *path, char *why);
+
 /* Adds ca.pem, cert.pem and key.pem to a new context. Does not verify the certificate. */
 bool tls_files_read(SSL_CTX *context, const char *dir, char *why);
 /* From ca.pem, cert.pem and key.pem; NULL on failure. Its handshakes succeed whatever the peer's

@@ -108,6 +108,9 @@ static void reload(struct reloader *r)
     if (result.outdated)
         LOG_INFO("tls", log_text("text", "crl.pem is older than the list in force, which stays"));
     log_cut(result.cut);
+    if (result.unadmitted > 0)
+        LOG_WARNING("tls", log_text("text", "closed connections that admitted.txt does not admit"),
+                    log_number("connections", result.unadmitted));
 }
 
 static void put_list(void *entries, const struct tls_shared_list *list)
@@ -159,6 +162,18 @@ static void log_new_warnings(const struct tls_report *now, const struct tls_repo
     }
 }
 
+static void log_admission(const struct tls_report *now, const struct tls_report *before)
+{
+    if (strcmp(now->admitted_hash, before->admitted_hash) == 0)
+        return;
+    if (now->admitted_hash[0] == '\0')
+        LOG_WARNING("tls", log_text("text", "admitted.txt was removed"),
+                    log_text("so", "this member admits anybody whom the CA certifies"));
+    else
+        LOG_INFO("tls", log_text("text", "enforcing admitted.txt"),
+                 log_text("hash", now->admitted_hash));
+}
+
 static void report(struct reloader *r)
 {
     struct tls_report now = {.warnings_count = 0};
@@ -179,6 +194,7 @@ static void report(struct reloader *r)
                               "name of its certificate");
     tls_report(r->tls, &now);
     log_new_warnings(&now, &r->report);
+    log_admission(&now, &r->report);
     (void)pthread_mutex_lock(&r->mutex);
     r->report = now;
     (void)pthread_mutex_unlock(&r->mutex);
@@ -269,6 +285,7 @@ void reloader_look(struct reloader *r, const struct reloader_cell *cell,
     (void)snprintf(status->revocations_hash, sizeof status->revocations_hash, "%016" PRIx64,
                    report.lists_hash);
     status->revoked_count = report.revoked_count;
+    memcpy(status->admitted_hash, report.admitted_hash, sizeof status->admitted_hash);
     memcpy(status->warnings, report.warnings, sizeof status->warnings);
     status->warnings_count = report.warnings_count;
 }

@@ -8,6 +8,7 @@
 
 #include "coordd/daemon/tls_files.h"
 #include "coordd/net/shim/connection.h"
+#include "coordd/net/tls_admitted.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/validity.h"
 
@@ -19,11 +20,12 @@ struct tls {
     _Atomic uint64_t lists_version; /* at the last check of the connections */
     /* Why those files are not in use; "" if they are. */
     char context_why[TLS_WHY_BYTES], lists_why[TLS_WHY_BYTES];
-    STACK_OF(X509) * chain;     /* owned: this member's certificate and its CAs */
-    STACK_OF(X509) * cas;       /* owned: those of ca.pem and of `chain` */
-    struct tls_lists *lists;    /* owned */
-    _Atomic int64_t not_after;  /* UNIX time; the earliest of `chain` */
-    _Atomic int64_t not_before; /* of the same certificate */
+    STACK_OF(X509) * chain;        /* owned: this member's certificate and its CAs */
+    STACK_OF(X509) * cas;          /* owned: those of ca.pem and of `chain` */
+    struct tls_lists *lists;       /* owned */
+    struct tls_admitted *admitted; /* owned; only a Byzantine member loads it */
+    _Atomic int64_t not_after;     /* UNIX time; the earliest of `chain` */
+    _Atomic int64_t not_before;    /* of the same certificate */
 
     pthread_mutex_t mutex; /* for the rest */
     SSL_CTX *context;      /* owned reference */
@@ -42,6 +44,12 @@ bool tls_is_chain_revoked(struct tls *t, const STACK_OF(X509) * chain)
 static bool is_peer_revoked(void *tls, const SSL *ssl)
 {
     return tls_is_chain_revoked(tls, SSL_get0_verified_chain(ssl));
+}
+
+static bool is_peer_unadmitted(void *tls, const SSL *ssl)
+{
+    const struct tls *t = tls;
+    return !tls_admitted_has(t->admitted, SSL_get0_peer_certificate(ssl));
 }
 
 /* ---- reloading ---- */
@@ -132,10 +140,14 @@ struct tls_reload tls_reload_for(struct tls *t, const struct tls_members *member
     SSL_CTX *fresh = reads_context ? read_context(t, members) : NULL;
     bool has_read_lists = reads_lists && reload_lists(t);
     r.cut = tls_settle(t);
+    if (t->byzantine && tls_admitted_reload(t->admitted))
+        r.unadmitted = connections_cut(t, is_peer_unadmitted);
     if (fresh != NULL)
         replace_context(t, fresh, members);
     r.outdated = has_read_lists && tls_lists_outdate_file(t->lists);
     memcpy(r.why, t->lists_why[0] != '\0' ? t->lists_why : t->context_why, sizeof r.why);
+    if (r.why[0] == '\0')
+        (void)snprintf(r.why, sizeof r.why, "%s", tls_admitted_why(t->admitted));
     r.loaded = (reads_context || reads_lists) && r.why[0] == '\0';
     return r;
 }
@@ -171,10 +183,12 @@ struct tls *tls_new(const char *dir, const struct tls_members *members, uint32_t
     t->required = required;
     t->byzantine = members->byzantine;
     t->lists = tls_lists_new();
+    t->admitted = tls_admitted_new(t->dir);
     CHECK(pthread_mutex_init(&t->mutex, NULL) == 0);
-    if (tls_reload_for(t, members).loaded)
+    const struct tls_reload first = tls_reload_for(t, members);
+    if (first.loaded)
         return t;
-    memcpy(why, t->context_why[0] != '\0' ? t->context_why : t->lists_why, TLS_WHY_BYTES);
+    memcpy(why, t->context_why[0] != '\0' ? t->context_why : first.why, TLS_WHY_BYTES);
     tls_free(t);
     return NULL;
 }
@@ -187,6 +201,7 @@ void tls_free(struct tls *t)
     sk_X509_pop_free(t->chain, X509_free);
     sk_X509_pop_free(t->cas, X509_free);
     tls_lists_free(t->lists);
+    tls_admitted_free(t->admitted);
     (void)pthread_mutex_destroy(&t->mutex);
     free(t->dir);
     free(t);
@@ -199,7 +214,9 @@ struct tls_lists *tls_lists(struct tls *t)
 
 void tls_report(struct tls *t, struct tls_report *report)
 {
-    const char *const refusals[] = {t->lists_why, t->context_why};
+    const char *const refusals[] = {t->lists_why, t->context_why, tls_admitted_why(t->admitted)};
+    (void)snprintf(report->admitted_hash, sizeof report->admitted_hash, "%s",
+                   tls_admitted_hash(t->admitted));
     for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++) {
         if (refusals[i][0] != '\0')
             tls_report_warn(report, "a file was refused, and a restart would fail: %s",
@@ -273,12 +290,15 @@ const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
     if (SSL_get_verify_result(ssl) != X509_V_OK)
         return tls_error_text(SSL_get_verify_result(ssl));
     tls_lists_see_chain(t->lists, SSL_get0_verified_chain(ssl));
+    if (error == NULL && is_peer_unadmitted(t, ssl))
+        error =
+            "is not admitted: this member's admitted.txt has no line with its role, name and key";
     return is_peer_revoked(t, ssl) ? tls_error_text(X509_V_ERR_CERT_REVOKED) : error;
 }
 
 void tls_recheck_peer(struct tls *t, struct tls_socket *s)
 {
-    if (is_peer_revoked(t, tls_socket_ssl(s)))
+    if (is_peer_revoked(t, tls_socket_ssl(s)) || is_peer_unadmitted(t, tls_socket_ssl(s)))
         tls_socket_cut(s);
 }
 

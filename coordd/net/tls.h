@@ -1,4 +1,4 @@
-/* tls.h - a member's current certificate, CAs and revocation lists. */
+/* tls.h - a member's current certificate, CAs, revocation lists and admitted users. */
 #ifndef COORD_NET_TLS_H
 #define COORD_NET_TLS_H
 
@@ -21,6 +21,7 @@ struct tls_reload {
     bool loaded;             /* all files were taken up */
     bool outdated;           /* crl.pem was read, and is older than a list in force */
     uint32_t cut;            /* connections whose certificates are now revoked */
+    uint32_t unadmitted;     /* connections that admitted.txt no longer admits */
     char why[TLS_WHY_BYTES]; /* "" unless a file is unusable; its previous content stays in use */
 };
 /* Reads the files if they have changed or were unusable. */
@@ -54,7 +55,7 @@ struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
  * `principal` is set in both cases; with an error it may be empty, and is only a claim. */
 const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
                            char principal[TLS_NAME_BYTES]);
-/* After connection_add: cuts the connection if a revocation came since tls_check_peer. */
+/* After connection_add: cuts the connection if its peer was shut out since tls_check_peer. */
 void tls_recheck_peer(struct tls *t, struct tls_socket *s);
 /* For a peer without an error. `id` 0: any member. */
 bool tls_peer_is_member(struct tls *t, const struct tls_socket *s, uint32_t id);

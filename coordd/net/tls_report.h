@@ -10,6 +10,7 @@ enum { TLS_DAY_S = 86400 };
 
 struct tls_report {
     uint64_t lists_hash, revoked_count;
+    char admitted_hash[sizeof((struct transport_status *)NULL)->admitted_hash];
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES]; /* printable ASCII */
     uint32_t warnings_count;
 };

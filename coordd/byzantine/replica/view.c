@@ -156,6 +156,8 @@ Coord__V1__ByzantineStatus *view_status(void *replica)
     m->withholding = r->reconfiguration.withholding;
     m->suspicion = (char *)(uintptr_t)suspicions[s.suspicion];
     m->genesis = bft_binary(&r->signing.genesis.block, BFT_HASH_BYTES);
+    if (r->config.transport != NULL)
+        m->admitted_hash = (char *)(uintptr_t)r->config.transport->admitted_hash;
     m->lied = r->status.lied;
     m->keys = r->status.keys;
     for (uint32_t i = 0; i < BFT_MEMBERS; i++) {

@@ -1,0 +1,252 @@
+/* tls_admitted.c - see tls_admitted.h. */
+#define _GNU_SOURCE
+#include "coordd/net/tls_admitted.h"
+
+#include <openssl/sha.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "coordd/daemon/tls_files.h"
+#include "libcoord/base/bytes.h"
+#include "libcoord/base/check.h"
+#include "libcoord/system/tls_path.h"
+
+#define OPERATOR_PREFIX "operator:"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+enum {
+    DIGEST_BYTES = SHA256_DIGEST_LENGTH,
+    KEY_DIGITS = 2 * DIGEST_BYTES,
+    LINE_BYTES = 4096, /* with the NUL; a longer line makes the file unusable */
+};
+
+struct tls_admitted {
+    const char *dir; /* borrowed */
+    char path[TLS_PATH_BYTES];
+    uint64_t version; /* of the file when it was last read */
+    char why[TLS_WHY_BYTES], hash[KEY_DIGITS + 1];
+
+    pthread_mutex_t mutex; /* for `entries` */
+    struct buffer entries; /* digests from make_entry, sorted and distinct */
+    _Atomic bool is_enforced;
+};
+
+/* One digest stands for the key, the name, and the role that is part of the principal. */
+static void make_entry(const uint8_t key[DIGEST_BYTES], const char *principal,
+                       uint8_t ret[DIGEST_BYTES])
+{
+    uint8_t text[DIGEST_BYTES + TLS_NAME_BYTES];
+    const size_t bytes = strlen(principal) + 1;
+    CHECK(bytes <= TLS_NAME_BYTES);
+    memcpy(text, key, DIGEST_BYTES);
+    memcpy(text + DIGEST_BYTES, principal, bytes);
+    CHECK(SHA256(text, DIGEST_BYTES + bytes, ret) != NULL);
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    return memcmp(a, b, DIGEST_BYTES);
+}
+
+/* ---- parsing ---- */
+
+static char *trim(char *text)
+{
+    size_t length = strlen(text);
+    while (length > 0 && strchr(" \t\r\n", text[length - 1]) != NULL)
+        text[--length] = '\0';
+    return text + strspn(text, " \t");
+}
+
+/* Returns NULL, or what is wrong. The key comes last, so a line that was cut short is invalid. */
+static const char *parse_line(char *line, struct buffer *entries)
+{
+    char principal[TLS_NAME_BYTES];
+    uint8_t key[DIGEST_BYTES];
+    char *role = trim(line), *name = role + strcspn(role, " \t"), *digits = role + strlen(role);
+    if (role[0] == '\0' || role[0] == '#')
+        return NULL;
+    while (digits > name && digits[-1] != ' ' && digits[-1] != '\t')
+        digits--;
+    if (digits <= name + strspn(name, " \t"))
+        return "is not ROLE NAME KEY, as `coordctl cert pin` prints it";
+    name[0] = digits[-1] = '\0';
+    name = trim(name + 1);
+    const bool is_operator = strcmp(role, "operator") == 0;
+    const char *colon = strchr(name, ':');
+    if (!is_operator && strcmp(role, "user") != 0)
+        return "must begin with `user` or `operator`";
+    if (strlen(digits) != KEY_DIGITS || !hex_decode(digits, key, sizeof key))
+        return "must end with a key of 64 hexadecimal digits";
+    if (colon != NULL && strncmp(colon, "://", strlen("://")) != 0)
+        return "has a name with a ':' that is no URI";
+    if (snprintf(principal, sizeof principal, "%s%s", is_operator ? OPERATOR_PREFIX : "", name) >=
+        TLS_NAME_BYTES)
+        return "has a name that is too long";
+    make_entry(key, principal, buffer_extend(entries, DIGEST_BYTES));
+    return NULL;
+}
+
+/* Sets a->why if the file is unusable. */
+static void parse_file(struct tls_admitted *a, BIO *file, struct buffer *entries)
+{
+    char line[LINE_BYTES];
+    const char *error = NULL;
+    uint32_t number = 0;
+    for (int length; error == NULL && (length = BIO_get_line(file, line, sizeof line)) > 0;) {
+        const size_t mark = strlen(BYTE_ORDER_MARK);
+        number++;
+        if (strlen(line) != (size_t)length || length == LINE_BYTES - 1)
+            error = "is too long, or is not text in UTF-8";
+        else
+            error =
+                parse_line(line + (strncmp(line, BYTE_ORDER_MARK, mark) == 0 ? mark : 0), entries);
+    }
+    if (error != NULL)
+        (void)snprintf(a->why, sizeof a->why, "%.240s: line %u %s", a->path, number, error);
+    else if (!BIO_eof(file))
+        (void)snprintf(a->why, sizeof a->why, "%.240s: it cannot be read to its end", a->path);
+    else if (entries->length == 0)
+        (void)snprintf(a->why, sizeof a->why, "%.240s: it names no user and no operator", a->path);
+}
+
+static void sort_distinct(struct buffer *entries)
+{
+    size_t kept = DIGEST_BYTES;
+    qsort(entries->data, entries->length / DIGEST_BYTES, DIGEST_BYTES, compare_entries);
+    for (size_t at = DIGEST_BYTES; at < entries->length; at += DIGEST_BYTES) {
+        if (compare_entries(entries->data + at, entries->data + kept - DIGEST_BYTES) == 0)
+            continue;
+        memmove(entries->data + kept, entries->data + at, DIGEST_BYTES);
+        kept += DIGEST_BYTES;
+    }
+    entries->length = kept;
+}
+
+/* ---- reloading ---- */
+
+static bool has_ca(const char *dir)
+{
+    char path[TLS_PATH_BYTES];
+    (void)tls_path(dir, TLS_FILE_CA, path);
+    return access(path, F_OK) == 0;
+}
+
+/* A link to a missing file counts as an unusable file. While the whole folder is gone, as during
+ * its exchange, the server keeps the rule that it has. */
+static bool is_absent(const struct tls_admitted *a)
+{
+    struct stat about;
+    if (!has_ca(a->dir))
+        return !a->is_enforced;
+    return lstat(a->path, &about) != 0 && errno == ENOENT && (!a->is_enforced || has_ca(a->dir));
+}
+
+/* Returns the file's entries, or none with a->why. */
+static struct buffer read_entries(struct tls_admitted *a)
+{
+    struct buffer entries = BUFFER_INIT;
+    BIO *file = tls_file_open(a->path, a->why);
+    if (file != NULL)
+        parse_file(a, file, &entries);
+    BIO_free(file);
+    if (a->why[0] == '\0' && entries.length > 0)
+        sort_distinct(&entries);
+    else
+        buffer_release(&entries);
+    return entries;
+}
+
+/* Takes `entries` over. */
+static void enforce(struct tls_admitted *a, struct buffer entries)
+{
+    uint8_t digest[DIGEST_BYTES];
+    CHECK(SHA256(entries.data, entries.length, digest) != NULL);
+    hex_encode(digest, sizeof digest, a->hash);
+    (void)pthread_mutex_lock(&a->mutex);
+    buffer_release(&a->entries);
+    a->entries = entries;
+    (void)pthread_mutex_unlock(&a->mutex);
+    a->is_enforced = true;
+}
+
+bool tls_admitted_reload(struct tls_admitted *a)
+{
+    char before[sizeof a->hash];
+    const uint64_t version = tls_file_version(0, a->path);
+    if (a->is_enforced && version == a->version && a->why[0] == '\0')
+        return false;
+    memcpy(before, a->hash, sizeof before);
+    a->version = version;
+    a->why[0] = '\0';
+    if (is_absent(a)) {
+        a->is_enforced = false;
+        a->hash[0] = '\0';
+    } else {
+        struct buffer entries = read_entries(a);
+        if (entries.length > 0 || !a->is_enforced)
+            enforce(a, entries);
+    }
+    return strcmp(before, a->hash) != 0;
+}
+
+const char *tls_admitted_why(const struct tls_admitted *a)
+{
+    return a->why;
+}
+
+const char *tls_admitted_hash(const struct tls_admitted *a)
+{
+    return a->hash;
+}
+
+/* ---- checking ---- */
+
+static bool digest_key(const X509 *cert, uint8_t ret[DIGEST_BYTES])
+{
+    unsigned char *der = NULL;
+    const int length = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &der);
+    const bool ok = length > 0 && SHA256(der, (size_t)length, ret) != NULL;
+    OPENSSL_free(der);
+    return ok;
+}
+
+bool tls_admitted_has(struct tls_admitted *a, const X509 *cert)
+{
+    static const struct tls_members members = {.byzantine = true};
+    char principal[TLS_NAME_BYTES];
+    uint8_t key[DIGEST_BYTES], entry[DIGEST_BYTES];
+    if (!a->is_enforced || (cert != NULL && tls_member_of(&members, cert, 0) != 0))
+        return true;
+    if (cert == NULL || tls_principal_of(&members, cert, principal) != NULL ||
+        !digest_key(cert, key))
+        return false;
+    make_entry(key, principal, entry);
+    (void)pthread_mutex_lock(&a->mutex);
+    const size_t count = a->entries.length / DIGEST_BYTES;
+    const bool found =
+        count > 0 && bsearch(entry, a->entries.data, count, DIGEST_BYTES, compare_entries) != NULL;
+    (void)pthread_mutex_unlock(&a->mutex);
+    return found;
+}
+
+/* ---- life ---- */
+
+struct tls_admitted *tls_admitted_new(const char *dir)
+{
+    struct tls_admitted *a = check_calloc(1, sizeof *a);
+    a->dir = dir;
+    (void)snprintf(a->path, sizeof a->path, "%s/admitted.txt", dir);
+    CHECK(pthread_mutex_init(&a->mutex, NULL) == 0);
+    return a;
+}
+
+void tls_admitted_free(struct tls_admitted *a)
+{
+    if (a == NULL)
+        return;
+    buffer_release(&a->entries);
+    (void)pthread_mutex_destroy(&a->mutex);
+    free(a);
+}

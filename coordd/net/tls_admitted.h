@@ -1,0 +1,34 @@
+/* tls_admitted.h - admitted.txt: the users and operators that a member of a Byzantine cell admits,
+ * whatever the CA has signed. Each line is ROLE NAME KEY. The role is `user` or `operator`, and the
+ * key is the SHA-256 of the certificate's SubjectPublicKeyInfo in hexadecimal.
+ *
+ * Members need no line: their links need pinned keys, and as clients they get only the status.
+ *
+ * Invariant: an unusable file admits nobody whom the last usable one did not admit. */
+#ifndef COORD_NET_TLS_ADMITTED_H
+#define COORD_NET_TLS_ADMITTED_H
+
+#include <openssl/types.h>
+#include <stdbool.h>
+
+struct tls_admitted;
+
+/* Until the first reload, it admits everybody. `dir` is borrowed. */
+struct tls_admitted *tls_admitted_new(const char *dir);
+void tls_admitted_free(struct tls_admitted *a);
+
+/* For any thread. Returns whether the holder of this certificate, which may be NULL, is let in. */
+bool tls_admitted_has(struct tls_admitted *a, const X509 *cert);
+
+/* ---- for one thread at a time ---- */
+
+/* Reads the file if it has changed or was unusable. Returns whether other users are admitted now.
+ */
+bool tls_admitted_reload(struct tls_admitted *a);
+/* Returns why the file is unusable, or "". */
+const char *tls_admitted_why(const struct tls_admitted *a);
+/* Returns a hash of the admitted users in hexadecimal, or "" if there is no file. It does not
+ * depend on comments or on the order of the lines. */
+const char *tls_admitted_hash(const struct tls_admitted *a);
+
+#endif
