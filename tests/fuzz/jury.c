@@ -42,17 +42,18 @@ static void tell_truth(struct court *c, uint32_t stream, uint32_t member)
     report.reply = (ProtobufCBinaryData){1, &k};
     reply.reports = list;
     reply.n_reports = 1;
-    jury_hear(c->jury, stream, member,
+    jury_hear(c->jury, stream, (struct jury_speaker){member, 1},
               slice_of(bytes, coord__v1__session_reply__pack(&reply, bytes)));
 }
 
 static void play(struct court *c, uint8_t op, uint8_t arg, struct slice bytes)
 {
-    uint32_t stream = HONEST_COUNT + arg % (STREAMS - HONEST_COUNT), liar = 4 + (arg >> 7);
+    uint32_t stream = HONEST_COUNT + arg % (STREAMS - HONEST_COUNT);
+    const struct jury_speaker liar = {4u + (arg >> 7), 1u + (arg >> 6 & 1)};
     if (op == LIE) {
         jury_hear(c->jury, stream, liar, bytes);
     } else if (op == ECHO) {
-        tell_truth(c, stream, liar);
+        tell_truth(c, stream, liar.member);
     } else if (op == HONEST) {
         tell_truth(c, arg % HONEST_COUNT, arg % HONEST_COUNT + 1);
     } else if (op == REQUEST) {
@@ -63,6 +64,7 @@ static void play(struct court *c, uint8_t op, uint8_t arg, struct slice bytes)
         c->now_ns += ms_to_ns(50) * arg;
         jury_time(c->jury, c->now_ns);
     } else {
+        jury_send_beat(c->jury, slice_of((uint8_t[]){0x0a, 2, 0x18, bytes.length & 0x7f}, 4));
         DEMAND(jury_beat(c->jury, liar, (enum err)(arg % 32), bytes.length) == 0);
     }
 }
@@ -77,6 +79,8 @@ static void drain(struct court *c)
         else
             open_link(c);
     }
+    for (struct jury_speaker who; jury_outvoted(c->jury, &who);)
+        DEMAND(who.member > HONEST_COUNT);
     for (struct slice message; jury_outgoing(c->jury, c->now_ns, &message);)
         DEMAND(fuzz_is_message(&coord__v1__session_request__descriptor, message));
 }

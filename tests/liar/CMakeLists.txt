@@ -7,3 +7,7 @@ coord_carry_grpc(coordd-liar)
 add_executable(contend contend.c)
 target_link_libraries(contend PRIVATE coord_flags coord Threads::Threads)
 set_target_properties(contend PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
+add_executable(observe observe.c)
+target_link_libraries(observe PRIVATE coord_flags coord)
+set_target_properties(observe PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)

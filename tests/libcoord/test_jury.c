@@ -22,6 +22,13 @@ static int64_t now;
 static char told[256];                    /* the jury's results since the last `expect` */
 static Coord__V1__SessionRequest *latest; /* the last message that it sent */
 
+static uint64_t replaced[10]; /* how often, by the member's digit */
+
+static struct jury_speaker speaker(uint32_t member)
+{
+    return (struct jury_speaker){member, 1 + replaced[member]};
+}
+
 static void note(const char *text, size_t length)
 {
     size_t used = strlen(told);
@@ -67,7 +74,7 @@ static void request(const char *bytes)
 
 struct said {
     const char *reply;
-    uint64_t number, direct, slot;
+    uint64_t number, direct, slot, link;
     bool last, declines;
 };
 
@@ -76,7 +83,7 @@ static void say_on(uint32_t stream, uint32_t member, struct said s)
     Coord__V1__Report report = COORD__V1__REPORT__INIT, *list[] = {&report};
     Coord__V1__SessionReply reply = COORD__V1__SESSION_REPLY__INIT;
     struct buffer bytes = BUFFER_INIT;
-    report.link = LINK;
+    report.link = LINK + s.link;
     report.session = SESSION;
     report.slot = s.declines ? 0 : s.slot + 1;
     report.number = s.number;
@@ -87,7 +94,7 @@ static void say_on(uint32_t stream, uint32_t member, struct said s)
     reply.n_reports = 1;
     coord__v1__session_reply__pack(
         &reply, buffer_extend(&bytes, coord__v1__session_reply__get_packed_size(&reply)));
-    jury_hear(jury, stream, member, buffer_slice(&bytes));
+    jury_hear(jury, stream, speaker(member), buffer_slice(&bytes));
     buffer_release(&bytes);
     drain();
 }
@@ -98,6 +105,27 @@ static void say_all(const char *members, struct said s)
         say_on((uint32_t)(*members - '1'), (uint32_t)(*members - '0'), s);
 }
 #define say(members, ...) say_all(members, (struct said){.reply = __VA_ARGS__})
+
+static void send_beat(uint64_t stamp)
+{
+    Coord__V1__Beat beat = COORD__V1__BEAT__INIT, *list[] = {&beat};
+    Coord__V1__KeepAliveRequest m = COORD__V1__KEEP_ALIVE_REQUEST__INIT;
+    uint8_t bytes[32];
+    beat.session = SESSION;
+    beat.stamp = stamp;
+    m.beats = list;
+    m.n_beats = 1;
+    jury_send_beat(jury, slice_of(bytes, coord__v1__keep_alive_request__pack(&m, bytes)));
+}
+
+/* Returns the sum of the stamps that the core gets. */
+static uint64_t answer(const char *members, enum err status, uint64_t stamp)
+{
+    uint64_t sum = 0;
+    for (; *members != '\0'; members++)
+        sum += jury_beat(jury, speaker((uint32_t)(*members - '0')), status, stamp);
+    return sum;
+}
 
 static void pass(int64_t ms)
 {
@@ -217,7 +245,7 @@ static void test_jury__a_malformed_message_or_a_flood_costs_the_stream(void)
     enum { PIECE = 1024 * 1024 };
     start();
     begin_link();
-    jury_hear(jury, 4, 5, slice_of_string("\x12\x7f"));
+    jury_hear(jury, 4, speaker(5), slice_of_string("\x12\x7f"));
     drain();
     expect("drop4");
     begin_link();
@@ -402,18 +430,123 @@ static void test_jury__a_read_does_not_pass_an_unconfirmed_write(void)
 static void test_jury__a_beat_counts_with_the_fourth_latest_stamp_of_one_status(void)
 {
     static const enum err statuses[] = {ERR_OK, ERR_NOT_HELD, ERR_EXPIRED, ERR_CANCELLED};
+    static const uint64_t stamps[] = {5, 10, 30, 40, 50, 900, 901};
     start();
+    for (size_t i = 0; i < sizeof stamps / sizeof stamps[0]; i++)
+        send_beat(stamps[i]);
     for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
-        CU_ASSERT_EQUAL(jury_beat(jury, 4, statuses[i], 900), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 5, statuses[i], 900), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 5, statuses[i], 901), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 6, statuses[i], 900), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 1, statuses[i], 30), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 2, statuses[i], 10), 10);
-        CU_ASSERT_EQUAL(jury_beat(jury, 2, statuses[i], 5), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 1, statuses[i], 40), 0);
-        CU_ASSERT_EQUAL(jury_beat(jury, 3, statuses[i], 50), 40);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(4), statuses[i], 900), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(5), statuses[i], 900), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(5), statuses[i], 901), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(6), statuses[i], 900), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(1), statuses[i], 30), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(2), statuses[i], 10), 10);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(2), statuses[i], 5), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(1), statuses[i], 40), 0);
+        CU_ASSERT_EQUAL(jury_beat(jury, speaker(3), statuses[i], 50), 40);
     }
+}
+
+static void test_jury__only_the_echo_of_a_sent_beat_counts(void)
+{
+    start();
+    send_beat(10);
+    CU_ASSERT_EQUAL(answer("1234", ERR_OK, 9), 0);
+    CU_ASSERT_EQUAL(answer("123", ERR_OK, 20), 0);
+    send_beat(20);
+    CU_ASSERT_EQUAL(answer("45", ERR_OK, 20), 0);
+    CU_ASSERT_EQUAL(answer("12", ERR_OK, 10), 10);
+}
+
+static void test_jury__the_beats_of_a_replaced_member_are_forgotten(void)
+{
+    start();
+    send_beat(10);
+    CU_ASSERT_EQUAL(answer("123", ERR_EXPIRED, 10), 0);
+    replaced[1]++;
+    CU_ASSERT_EQUAL(answer("1", ERR_OK, 10), 0);
+    CU_ASSERT_EQUAL(answer("4", ERR_EXPIRED, 10), 0);
+    replaced[2]++;
+    begin_link();
+    CU_ASSERT_EQUAL(answer("5", ERR_EXPIRED, 10), 0);
+    jury_lose_beats(jury, 3);
+    CU_ASSERT_EQUAL(answer("1", ERR_EXPIRED, 10), 0);
+    CU_ASSERT_EQUAL(answer("2", ERR_EXPIRED, 10), 10);
+}
+
+static void test_jury__the_reports_of_a_replaced_member_are_forgotten(void)
+{
+    start();
+    begin_link();
+    say("1", "planted");
+    replaced[1]++;
+    CU_ASSERT_EQUAL(answer("1", ERR_OK, 10), 0);
+    say("234", "planted");
+    expect("drop0");
+}
+
+static const char *outvoted(void)
+{
+    static char members[JURY_MEMBERS + 1];
+    size_t count = 0;
+    for (struct jury_speaker who; jury_outvoted(jury, &who);)
+        members[count++] = (char)('0' + who.member);
+    members[count] = '\0';
+    return members;
+}
+
+static void test_jury__a_false_answer_is_noticed_before_and_after_the_verdict(void)
+{
+    start();
+    begin_link();
+    say("3", "false");
+    say("1245", "a");
+    CU_ASSERT_STRING_EQUAL(outvoted(), "3");
+    say("1234", "b");
+    say("1234", "c");
+    say("5", "false");
+    CU_ASSERT_STRING_EQUAL(outvoted(), "5");
+    request(READ);
+    say("1234", "d", .direct = 1);
+    CU_ASSERT_STRING_EQUAL(outvoted(), "");
+    say("5", "false", .direct = 1);
+    CU_ASSERT_STRING_EQUAL(outvoted(), "5");
+    expect("a b c direct d");
+}
+
+static void test_jury__a_quick_liar_is_noticed_while_a_member_is_down(void)
+{
+    start();
+    open_link(5);
+    lose(4);
+    say("3", "false");
+    say("12", "begun");
+    CU_ASSERT_STRING_EQUAL(outvoted(), "");
+    say("4", "begun");
+    CU_ASSERT_STRING_EQUAL(outvoted(), "3");
+    expect("down");
+}
+
+static void test_jury__a_late_or_restarted_member_is_not_outvoted(void)
+{
+    enum { BEHIND = 20 };
+    start();
+    begin_link();
+    for (uint64_t i = 0; i < BEHIND; i++)
+        say("1234", "", .slot = i);
+    for (uint64_t i = 0; i < BEHIND; i++)
+        say("5", "", .slot = i);
+    request(READ);
+    say("123", "new", .direct = 1, .slot = 31);
+    say("4", "old", .direct = 1, .slot = 30);
+    say("5", "", .direct = 1, .declines = true);
+    expect("direct send1");
+    open_link(5);
+    say("1234", "begun");
+    say("5", "begun again", .slot = 7, .link = 7);
+    say("1234", "a", .slot = 8);
+    say("5", "b", .slot = 8, .link = 7);
+    CU_ASSERT_STRING_EQUAL(outvoted(), "");
 }
 
 int main(int argc, char **argv)
@@ -436,6 +569,12 @@ int main(int argc, char **argv)
         TEST(test_jury__a_report_voids_the_direct_read),
         TEST(test_jury__a_read_does_not_pass_an_unconfirmed_write),
         TEST(test_jury__a_beat_counts_with_the_fourth_latest_stamp_of_one_status),
+        TEST(test_jury__only_the_echo_of_a_sent_beat_counts),
+        TEST(test_jury__the_beats_of_a_replaced_member_are_forgotten),
+        TEST(test_jury__the_reports_of_a_replaced_member_are_forgotten),
+        TEST(test_jury__a_false_answer_is_noticed_before_and_after_the_verdict),
+        TEST(test_jury__a_quick_liar_is_noticed_while_a_member_is_down),
+        TEST(test_jury__a_late_or_restarted_member_is_not_outvoted),
     };
     int code = run_suite("jury", cases, sizeof cases / sizeof cases[0], argc, argv);
     end();

@@ -48,8 +48,10 @@ void host_keepalive(struct host *h, uint32_t server, struct slice bytes)
     channel_send_to_server(h->sim, h->keepalive[server], bytes);
 }
 
-static void keepalive_answers(struct host *h, uint32_t server, const Coord__V1__KeepAliveReply *r)
+static void keepalive_answers(struct host *h, const struct host_input *input,
+                              const Coord__V1__KeepAliveReply *r)
 {
+    const uint32_t server = input->server;
     struct sim *s = h->sim;
     for (size_t i = 0; i < r->n_answers; i++) {
         const Coord__V1__BeatAnswer *a = r->answers[i];
@@ -58,7 +60,7 @@ static void keepalive_answers(struct host *h, uint32_t server, const Coord__V1__
             if (c->host != h || c->session == NULL || client_session_id(c->session) != a->session)
                 continue;
             if (s->variant != NULL)
-                s->variant->client_beat(c, server, (enum err)a->status, a->stamp);
+                s->variant->client_beat(c, input, (enum err)a->status, a->stamp);
             else
                 client_step(c, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                       .status = (enum err)a->status,
@@ -79,11 +81,20 @@ static void keepalive_answers(struct host *h, uint32_t server, const Coord__V1__
     }
 }
 
+static void keepalive_ended(struct host *h, uint32_t server)
+{
+    struct sim *s = h->sim;
+    h->keepalive[server] = 0;
+    for (uint32_t k = 0; s->variant != NULL && k < s->swarm.clients; k++)
+        if (s->clients[k].host == h)
+            s->variant->client_beats_ended(&s->clients[k], server);
+}
+
 static void keepalive_input(struct host *h, const struct host_input *input)
 {
     /* An answer is good whichever stream it comes on: it bears its stamp. */
     if (input->kind == HOST_CHANNEL_DOWN && h->keepalive[input->server] == input->channel)
-        h->keepalive[input->server] = 0;
+        keepalive_ended(h, input->server);
     if (input->kind != HOST_CHANNEL_MESSAGE)
         return;
     struct scratch scratch;
@@ -93,7 +104,7 @@ static void keepalive_input(struct host *h, const struct host_input *input)
     if (reply == NULL)
         journal_fail(&h->sim->journal, VERDICT_SAFETY, "a KeepAliveReply that nobody can read");
     else
-        keepalive_answers(h, input->server, reply);
+        keepalive_answers(h, input, reply);
     scratch_release(&scratch);
 }
 

@@ -39,6 +39,7 @@ static const char usage[] =
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
+    "  --successive   with --byzantine: whole cells whose liars are replaced one after another\n"
     "\n"
     "Exit status: 0 all was well; 10 safety, 11 liveness, 12 crash; 2 wrong usage.\n"
     "After a failure the last line is the command that shows it again.\n";
@@ -85,16 +86,27 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
-        {"zookeeper", no_argument, NULL, 'z'},     {"search", no_argument, NULL, 'r'},
-        {"clients", required_argument, NULL, 'C'}, {"balanced", no_argument, NULL, 'A'},
-        {"count", no_argument, NULL, 'o'},         {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},
+        {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'},
+        {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},
+        {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},
+        {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},
+        {"cells", no_argument, NULL, 'c'},
+        {"successive", no_argument, NULL, 'U'},
+        {"zookeeper", no_argument, NULL, 'z'},
+        {"search", no_argument, NULL, 'r'},
+        {"clients", required_argument, NULL, 'C'},
+        {"balanced", no_argument, NULL, 'A'},
+        {"count", no_argument, NULL, 'o'},
+        {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -139,6 +151,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'c':
             o->cells = true;
             break;
+        case 'U':
+            o->liars = LIARS_SUCCESSIVE;
+            break;
         case 'z':
             o->zookeeper = true;
             break;
@@ -173,6 +188,8 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("--trace needs --seed");
     if (o->liars >= 0 && !o->byzantine)
         return complain("--liars needs --byzantine");
+    if (o->liars == LIARS_SUCCESSIVE && !o->byzantine)
+        return complain("--successive needs --byzantine");
     if (o->cells && !o->byzantine)
         return complain("--cells needs --byzantine");
     if (o->zookeeper && o->byzantine)

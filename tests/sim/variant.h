@@ -22,7 +22,10 @@ struct variant {
     void (*client_effect)(struct client *c, const struct client_effect *e);
     void (*client_stepped)(struct client *c);
     void (*client_input)(struct client *c, const struct host_input *input);
-    void (*client_beat)(struct client *c, uint32_t server, enum err status, uint64_t stamp);
+    void (*client_beat)(struct client *c, const struct host_input *input, enum err status,
+                        uint64_t stamp);
+    /* The KeepAlive stream from the client's host to this server has ended. */
+    void (*client_beats_ended)(struct client *c, uint32_t server);
 };
 
 #endif

@@ -248,18 +248,40 @@ static void check_versions(struct findings *f, const coord_status *s)
     }
 }
 
+static bool is_of_outvoted(const coord_status *s, size_t warning)
+{
+    return strcmp(s->warning_kinds[warning], "outvoted") == 0;
+}
+
 static void check_warning(struct findings *f, const coord_status *s, size_t i)
 {
     const char *kind = s->warning_kinds[i], *text = s->warnings[i],
                *remedy = s->warning_remedies[i];
     size_t length = strlen(text) - (remedy != NULL ? strlen("; ") + strlen(remedy) : 0);
     findings_remedy(
-        findings_add(f, WARNING, kind, s->warning_members[i], "%.*s", (int)length, text), "%s",
+        findings_add(f, is_of_outvoted(s, i) ? CRITICAL : WARNING, kind, s->warning_members[i],
+                     "%.*s", (int)length, text),
+        "%s",
         remedy != NULL ? remedy
         : strcmp(kind, "network") == 0
             ? "repair the network between the members; if its address has changed: coordctl "
               "member move ID HOST:PORT"
             : "correct the files in its tls_dir; 'coordctl cert show DIR' examines them");
+}
+
+bool findings_of_outvoted(struct findings *f, const coord_status *status)
+{
+    bool any = false;
+    for (size_t i = 0; i < status->warnings_count; i++) {
+        bool is_new = is_of_outvoted(status, i);
+        any |= is_new;
+        for (size_t k = 0; is_new && k < f->count; k++)
+            is_new = f->list[k].member != status->warning_members[i] ||
+                     strcmp(f->list[k].check, status->warning_kinds[i]) != 0;
+        if (is_new)
+            check_warning(f, status, i);
+    }
+    return any;
 }
 
 /* ---- one member ---- */

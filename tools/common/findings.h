@@ -50,6 +50,9 @@ void findings_of_quorum(struct findings *f, const coord_status *status,
                         const coord_status *earlier);
 /* The part on clients whose certificates end soon. */
 void findings_of_clients(struct findings *f, const coord_status *status);
+/* Adds the members that this client has seen outvoted, unless `f` names them already. Returns
+ * whether the status has any. */
+bool findings_of_outvoted(struct findings *f, const coord_status *status);
 void findings_of_cells(struct findings *f, const coord_cell_listing *listing);
 void findings_of_quotas(struct findings *f, const coord_quota_listing *listing);
 

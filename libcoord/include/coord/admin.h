@@ -154,8 +154,8 @@ typedef struct coord_status {
     char **warnings;
     size_t warnings_count;
     size_t cut_off_count; /* voters that answer here, are not crowded, and are cut off */
-    /* For each warning: "address", "epoch", "network", "seats", "state" or "tls". Later releases
-     * may add kinds. */
+    /* For each warning: "address", "epoch", "network", "outvoted", "seats", "state" or "tls". Later
+     * releases may add kinds. */
     const char **warning_kinds;
     uint32_t *warning_members; /* for each warning: the member that it is about, or 0 */
     const char *

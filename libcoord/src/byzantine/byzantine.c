@@ -7,6 +7,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/agreed_status.h"
+#include "libcoord/src/byzantine/outvoted.h"
 #include "libcoord/src/ops/download.h"
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
@@ -133,6 +134,39 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
     }
 }
 
+static const char *admitted_by(const status *m)
+{
+    return m != NULL && m->byzantine != NULL ? m->byzantine->admitted_hash : "";
+}
+
+/* Compares each member's admitted.txt with the most common one. */
+static void warn_of_admission(coord_status *s, const struct agreed_status *t)
+{
+    uint32_t model = 0, most = 0;
+    for (uint32_t i = 0; i < JURY_MEMBERS; i++) {
+        uint32_t equal = 0;
+        for (uint32_t k = 0; admitted_by(t->of[i])[0] != '\0' && k < JURY_MEMBERS; k++)
+            equal += strcmp(admitted_by(t->of[i]), admitted_by(t->of[k])) == 0;
+        if (equal > most) {
+            most = equal;
+            model = i;
+        }
+    }
+    for (uint32_t i = 0; most > 0 && i < JURY_MEMBERS; i++) {
+        const char *own = admitted_by(t->of[i]);
+        if (t->of[i] == NULL || strcmp(own, admitted_by(t->of[model])) == 0)
+            continue;
+        if (own[0] == '\0')
+            survey_warn(s, "tls", i + 1, "give it the file, which needs release 0.10.0 or later",
+                        "member %u has no admitted.txt, unlike member %u, so it admits anybody "
+                        "whom the CA certifies",
+                        i + 1, model + 1);
+        else
+            survey_warn(s, "tls", i + 1, "if this lasts, let their parties compare the files",
+                        "the files admitted.txt of members %u and %u differ", i + 1, model + 1);
+    }
+}
+
 /* A replaced machine may still run. It keeps its key set, and its successor takes its place. */
 static bool add_latest(struct agreed_status *t, uint32_t id, const Coord__V1__Answer *answer)
 {
@@ -188,6 +222,8 @@ static coord_error surveyed(struct call *c, coord_error e)
     e = survey_end(c);
     if (e == COORD_OK) {
         add_verdicts(survey->status, &t);
+        warn_of_admission(survey->status, &t);
+        outvoted_warn(c->client, survey->status);
         c->result.revision = survey->status->revision;
     }
     return e;

@@ -7,6 +7,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/jury.h"
+#include "libcoord/src/byzantine/outvoted.h"
 #include "libcoord/src/byzantine/status_poll.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
@@ -28,6 +29,7 @@ struct member_streams {
     struct seat seats[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t seats_count, dialled_count; /* the latter stays after the link, with each `conn` */
     const struct conn *failed;           /* whose stream of this link ended last, or NULL */
+    unsigned ended_beats_counts[JURY_MEMBERS]; /* the client's, as far as the jury knows them */
 };
 
 static void locate(struct coord_session *s)
@@ -88,7 +90,8 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     struct seat *seat = seat_of(p, stream);
     if (seat != NULL) {
         conn_heard(seat->conn, seat->channel);
-        jury_hear(p->jury, (uint32_t)(seat - p->seats), stream_member(stream), bytes);
+        jury_hear(p->jury, (uint32_t)(seat - p->seats), stream_speaker(stream), bytes);
+        outvoted_collect(s->client, p->jury);
         s->calls.to_wake = &answered;
         session_settle(s);
         s->calls.to_wake = NULL;
@@ -189,6 +192,7 @@ static void obey(struct coord_session *s, const struct client_effect *e)
         if (e->link == s->link)
             jury_request(p->jury, buffer_slice(&e->bytes));
     } else if (e->kind == CLIENT_EFFECT_KEEPALIVE) {
+        jury_send_beat(p->jury, buffer_slice(&e->bytes));
         for (struct seat *seat = p->seats; seat < p->seats + p->dialled_count; seat++)
             conn_beat_member(seat->conn, buffer_slice(&e->bytes));
     }
@@ -239,9 +243,16 @@ static bool next(struct coord_session *s, struct client_event *ret)
     return true;
 }
 
-static bool beat(struct coord_session *s, uint32_t member, struct client_event *answer)
+static bool beat(struct coord_session *s, struct jury_speaker from, struct client_event *answer)
 {
-    answer->stamp = jury_beat(s->streams->jury, member, answer->status, answer->stamp);
+    struct member_streams *p = s->streams;
+    for (uint32_t m = 0; m < JURY_MEMBERS; m++) {
+        const unsigned count = atomic_load(&s->client->ended_beats_counts[m]);
+        if (count != p->ended_beats_counts[m])
+            jury_lose_beats(p->jury, m + 1);
+        p->ended_beats_counts[m] = count;
+    }
+    answer->stamp = jury_beat(p->jury, from, answer->status, answer->stamp);
     return answer->stamp != 0;
 }
 
@@ -261,6 +272,7 @@ static bool explain(const struct coord_session *s, char ret[DETAIL_BYTES])
 {
     bool stands = s->streams->state == LINK_STANDS; /* four members have answered on this link */
     unreached_explain(s->client, stands ? "" : s->why, ret);
+    outvoted_explain(s->client, ret);
     return stands;
 }
 

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/byzantine/outvoted.h"
 #include "libcoord/src/io/dial.h"
 #include "libcoord/src/io/io.h"
 #include "libcoord/src/io/uncancellable.h"
@@ -45,9 +46,9 @@ struct channel {
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
-    uint32_t member;   /* as in struct tls; constant once a byte has arrived */
-    struct buffer out; /* frames that the socket has not taken */
-    int64_t heard_ns;  /* of the last read, or of the connect */
+    struct jury_speaker speaker; /* as in struct tls; constant once a byte has arrived */
+    struct buffer out;           /* frames that the socket has not taken */
+    int64_t heard_ns;            /* of the last read, or of the connect */
     int64_t ready_ns;
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
@@ -225,8 +226,10 @@ static const char *take_input(struct channel *c, uint32_t events)
     if (!had_tls && c->wire.tls != NULL && c->wire.tls->established)
         c->heard_ns = now_ns(); /* the server's SETTINGS get their own timeout */
     if (bytes.length > 0 && !c->h2.heard) {
-        c->member = c->wire.tls != NULL ? c->wire.tls->member : 0;
-        if (!client_admit_kind(c->server->client, c->member != 0))
+        if (c->wire.tls != NULL)
+            c->speaker = (struct jury_speaker){c->wire.tls->member, c->wire.tls->key};
+        outvoted_meet(c->server->client, c->speaker);
+        if (!client_admit_kind(c->server->client, c->speaker.member != 0))
             return "of the endpoints, some are of a Byzantine cell and some are not";
     }
     if (bytes.length > 0) {
@@ -445,9 +448,9 @@ size_t stream_unsent_bytes(struct stream *s)
     return bytes;
 }
 
-uint32_t stream_member(const struct stream *s)
+struct jury_speaker stream_speaker(const struct stream *s)
 {
-    return s->channel->member;
+    return s->channel->speaker;
 }
 
 unsigned stream_cause(const struct stream *s)

@@ -8,6 +8,7 @@
 
 #include <semaphore.h>
 
+#include "libcoord/src/byzantine/jury/jury.h"
 #include "libcoord/src/io/h2.h"
 #include "libcoord/src/search/route.h"
 
@@ -50,9 +51,9 @@ bool stream_is_local(struct stream *s);
 /* Returns when the stream's channel last heard from the server. */
 int64_t stream_heard_ns(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);
-/* Returns N if the server's certificate is that of member N of a Byzantine cell, else 0. Call it
+/* Returns the member of a Byzantine cell that the server's certificate names, or zeros. Call it
  * only after a message has arrived. */
-uint32_t stream_member(const struct stream *s);
+struct jury_speaker stream_speaker(const struct stream *s);
 /* Returns the cause (cause.h) of the stream's failure, or 0. Call it in the `end` callback. */
 unsigned stream_cause(const struct stream *s);
 /* Returns the gRPC status that the server sent, or 0. Call it in the `end` callback. */

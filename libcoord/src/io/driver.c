@@ -591,7 +591,7 @@ static void redirect_all(struct coord_client *c, const char *address, struct con
 }
 
 void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *reply,
-                       struct conn *from, uint32_t member)
+                       struct conn *from, struct jury_speaker speaker)
 {
     for (size_t i = 0; i < reply->n_answers; i++) {
         const Coord__V1__BeatAnswer *a = reply->answers[i];
@@ -606,12 +606,12 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
         };
         pthread_mutex_lock(&s->mutex);
         drop_obsolete_timer(s);
-        if (s->transport->beat == NULL || s->transport->beat(s, member, &event))
+        if (s->transport->beat == NULL || s->transport->beat(s, speaker, &event))
             session_step(s, &event);
         pthread_mutex_unlock(&s->mutex);
         session_unref(s);
     }
-    if (reply->redirect != NULL && member == 0)
+    if (reply->redirect != NULL && speaker.member == 0)
         redirect_all(c, reply->redirect->address, from);
 }
 

@@ -30,7 +30,7 @@
     X(EVP_Digest) X(EVP_sha256) X(EVP_aes_256_ctr) X(EVP_CIPHER_CTX_new) X(EVP_CIPHER_CTX_free) \
     X(EVP_EncryptInit_ex) X(EVP_EncryptUpdate) X(EVP_MD_CTX_new) X(EVP_MD_CTX_free) \
     X(EVP_DigestVerifyInit) X(EVP_DigestVerify) X(d2i_PUBKEY) X(X509_get_X509_PUBKEY) \
-    X(i2d_X509_PUBKEY)
+    X(i2d_X509_PUBKEY) X(X509_get0_pubkey_bitstr)
 /* clang-format on */
 
 extern struct libssl {

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/hash.h"
 #include "libcoord/src/byzantine/jury/jury.h"
 #include "libcoord/src/byzantine/pins.h"
 #include "libcoord/src/io/libssl.h"
@@ -122,6 +123,8 @@ static bool identify(struct tls *t)
             count++;
         }
     }
+    const ASN1_BIT_STRING *key = libssl.X509_get0_pubkey_bitstr(cert);
+    t->key = hash_bytes(0, slice_of(key->data, (size_t)key->length)) | 1;
     t->rejected = count != 1;
     if (t->rejected)
         set_failure(t, "the server's certificate must name one of the members 1 to 5");

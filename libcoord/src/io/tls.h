@@ -16,6 +16,7 @@ struct tls {
     struct buffer sealed;            /* encrypted output, which the owner sends and removes */
     bool established;                /* the handshake is over */
     uint32_t member;            /* once established: N for member N of a Byzantine cell; else 0 */
+    uint64_t key;               /* with `member`: as in struct jury_speaker */
     bool rejected;              /* it failed, and another attempt would fail in the same way */
     char failure[DETAIL_BYTES]; /* "" while it works */
     unsigned cause;             /* the cause (cause.h) that goes with `failure` */

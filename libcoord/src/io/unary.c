@@ -538,7 +538,7 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
     if (l->stream == stream) {
         buffer_put(&l->answer, bytes.data, bytes.length);
         l->has_answer = true;
-        l->member = stream_member(stream);
+        l->member = stream_speaker(stream).member;
     }
     pthread_mutex_unlock(&u->mutex);
 }

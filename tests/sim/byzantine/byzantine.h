@@ -4,9 +4,10 @@
 
 #include "tests/sim/series.h"
 
-enum { BYZANTINE_LIARS_MAX = 3 };
+enum { BYZANTINE_LIARS_MAX = 3, LIARS_SUCCESSIVE = -2 };
 
-/* `liars` fixes their number; with -1 each run draws 0, 1 or 2. */
+/* `liars` fixes their number; with -1 each run draws 0, 1 or 2. With LIARS_SUCCESSIVE, each run is
+ * a whole cell with one liar after another. */
 struct simulator byzantine_simulator(int liars, bool only_cells);
 
 #endif

@@ -299,6 +299,9 @@ struct simulator byzantine_simulator(int liars, bool only_cells)
 {
     static char flags[sizeof " --byzantine --cells --liars 0"];
 
+    if (liars == LIARS_SUCCESSIVE)
+        return (struct simulator){
+            " --byzantine --successive", liars, true, run, describe, summarize};
     CHECK(liars >= -1 && liars <= BYZANTINE_LIARS_MAX);
     (void)snprintf(flags, sizeof flags, " --byzantine%s", only_cells ? " --cells" : "");
     if (liars >= 0)

@@ -16,6 +16,7 @@ enum {
 };
 enum { SESSION_OPEN = 1, SESSION_ATTACH = 2, SESSION_REQUESTS = 4 };
 enum { REQUEST_READ = 2 };
+enum { BEAT_STAMP = 3 };
 
 struct field {
     uint64_t number;
@@ -74,6 +75,18 @@ bool fields_of_report(struct slice bytes, struct jury_report *ret)
                                 .reply = reply,
                                 .last = values[REPORT_LAST] != 0};
     return true;
+}
+
+uint64_t fields_stamp(struct slice request)
+{
+    struct reader r = reader_of(request);
+    struct field f;
+    if (!next_field(&r, &f))
+        return 0;
+    for (r = reader_of(f.bytes); next_field(&r, &f);)
+        if (f.number == BEAT_STAMP)
+            return f.value;
+    return 0;
 }
 
 /* The core puts the kind of a Request first. */

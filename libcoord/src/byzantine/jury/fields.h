@@ -23,4 +23,7 @@ bool fields_of_report(struct slice bytes, struct jury_report *ret);
 enum jury_demand { JURY_NOTHING, JURY_READS, JURY_ORDER };
 enum jury_demand fields_demand(struct slice request);
 
+/* Returns the stamp of the only Beat in a KeepAliveRequest of the core. */
+uint64_t fields_stamp(struct slice request);
+
 #endif

@@ -1,7 +1,8 @@
 /* jury.c - see jury.h.
  *
  * Invariants: a member speaks through one stream of a link. The first entry of each member's queue
- * is its report number `handed`. No request leaves while a direct read is under way. */
+ * is its report number `handed`. No request leaves while a direct read is under way. All that
+ * counts for a member was said with the key that spoke for it last. */
 #include "libcoord/src/byzantine/jury/jury.h"
 
 #include <stdlib.h>
@@ -10,6 +11,8 @@
 #include "coord/v1/coord.pb-c.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
+#include "libcoord/src/byzantine/jury/beats.h"
+#include "libcoord/src/byzantine/jury/dissent.h"
 #include "libcoord/src/byzantine/jury/fields.h"
 #include "libcoord/src/byzantine/jury/fifo.h"
 
@@ -17,9 +20,6 @@ enum {
     STALL_ROUND_TRIPS = 4,
     STALL_BYTES = 1024 * 1024, /* of unconfirmed messages, for which the timeout is given again */
 };
-
-static const enum err beat_statuses[] = {ERR_OK, ERR_NOT_HELD, ERR_EXPIRED, ERR_CANCELLED};
-enum { BEAT_STATUSES = sizeof beat_statuses / sizeof beat_statuses[0] };
 
 /* What one member has said on the link. */
 struct voice {
@@ -35,6 +35,7 @@ struct jury_link {
     uint8_t tag[JURY_TAG_BYTES];
     uint32_t open, spoken, to_drop; /* a bit for each stream */
     struct voice voices[JURY_MEMBERS];
+    struct testimony testimonies[JURY_MEMBERS];
     uint64_t handed, session, name;       /* the last two are from the first report */
     uint64_t sent, confirmed;             /* counts of messages, with the first */
     size_t lengths[JURY_UNCONFIRMED_MAX]; /* of the last messages, by number */
@@ -51,8 +52,10 @@ struct jury {
     uint64_t directs_count;
     uint32_t stall_ms, round_trip_ms;
     int64_t calm_since_ns;
-    uint64_t stamps[BEAT_STATUSES][JURY_MEMBERS]; /* of the latest Beat with that answer */
-    struct buffer agreed, message;                /* the last results */
+    struct beats beats;
+    uint64_t keys[JURY_MEMBERS];   /* that spoke last */
+    uint32_t outvoted;             /* a bit for each member that jury_outvoted has yet to return */
+    struct buffer agreed, message; /* the last results */
 };
 
 struct jury *jury_new(uint32_t round_trip_ms)
@@ -102,6 +105,39 @@ static bool is_member(uint32_t member)
     return member >= 1 && member <= JURY_MEMBERS;
 }
 
+/* Returns whether the speaker is a member. Another key means that the member has been replaced, so
+ * all that it said before is forgotten, and its old stream is dropped. */
+static bool recognize(struct jury *j, struct jury_speaker from)
+{
+    if (!is_member(from.member))
+        return false;
+    const uint32_t m = from.member - 1;
+    struct jury_link *l = &j->link;
+    struct voice *v = &l->voices[m];
+    if (j->keys[m] == from.key)
+        return true;
+    j->keys[m] = from.key;
+    j->outvoted &= ~(1u << m);
+    beats_forget(&j->beats, from.member);
+    l->testimonies[m] = (struct testimony){0};
+    l->to_drop |= l->open & v->stream_bit;
+    l->open &= ~v->stream_bit;
+    fifo_release(&v->reports);
+    fifo_release(&v->answer);
+    *v = (struct voice){0};
+    return true;
+}
+
+/* Returns the members whose streams are open. Any other may have been replaced. */
+static uint32_t connected_members(const struct jury_link *l)
+{
+    uint32_t members = 0;
+    for (uint32_t m = 0; m < JURY_MEMBERS; m++)
+        if ((l->open & l->voices[m].stream_bit) != 0)
+            members |= 1u << m;
+    return members;
+}
+
 /* False if the member holds too much. */
 static bool hear_report(struct jury_link *l, struct voice *v, struct slice bytes, uint64_t direct)
 {
@@ -114,9 +150,10 @@ static bool hear_report(struct jury_link *l, struct voice *v, struct slice bytes
     return true;
 }
 
-static bool hear_member(struct jury_link *l, struct voice *v, uint32_t stream_bit,
-                        struct slice bytes)
+static bool hear_member(struct jury *j, uint32_t member, uint32_t stream_bit, struct slice bytes)
 {
+    struct jury_link *l = &j->link;
+    struct voice *v = &l->voices[member - 1];
     if (v->stream_bit == 0 && (l->spoken & stream_bit) == 0)
         v->stream_bit = stream_bit;
     if (v->stream_bit != stream_bit)
@@ -124,19 +161,20 @@ static bool hear_member(struct jury_link *l, struct voice *v, uint32_t stream_bi
     l->spoken |= stream_bit;
     struct reader r = reader_of(bytes);
     struct jury_report report;
-    for (struct slice one; fields_next_report(&r, &one);)
+    for (struct slice one; fields_next_report(&r, &one);) {
         if (!fields_of_report(one, &report) || !hear_report(l, v, one, report.direct))
             return false;
+        j->outvoted |= dissent_hear(l->testimonies, member, connected_members(l), &report, one);
+    }
     return !r.failed;
 }
 
-void jury_hear(struct jury *j, uint32_t stream, uint32_t member, struct slice bytes)
+void jury_hear(struct jury *j, uint32_t stream, struct jury_speaker from, struct slice bytes)
 {
     CHECK(stream < JURY_STREAMS_MAX);
     struct jury_link *l = &j->link;
     uint32_t bit = UINT32_C(1) << stream;
-    if ((l->open & bit) == 0 ||
-        (is_member(member) && hear_member(l, &l->voices[member - 1], bit, bytes)))
+    if ((l->open & bit) == 0 || (recognize(j, from) && hear_member(j, from.member, bit, bytes)))
         return;
     l->open &= ~bit;
     l->to_drop |= bit;
@@ -148,33 +186,32 @@ void jury_lose(struct jury *j, uint32_t stream)
     j->link.open &= ~(UINT32_C(1) << stream);
 }
 
-/* ---- Beats ---- */
-
-uint64_t jury_reached(const uint64_t values[JURY_MEMBERS], int count)
+bool jury_outvoted(struct jury *j, struct jury_speaker *ret)
 {
-    uint64_t best = 0;
-    for (int i = 0; i < JURY_MEMBERS; i++) {
-        int reached = 0;
-        for (int other = 0; other < JURY_MEMBERS; other++)
-            reached += values[other] >= values[i];
-        if (reached >= count && values[i] > best)
-            best = values[i];
-    }
-    return best;
+    if (j->outvoted == 0)
+        return false;
+    const uint32_t m = (uint32_t)__builtin_ctz(j->outvoted);
+    j->outvoted &= ~(1u << m);
+    *ret = (struct jury_speaker){m + 1, j->keys[m]};
+    return true;
 }
 
-uint64_t jury_beat(struct jury *j, uint32_t member, enum err status, uint64_t stamp)
+/* ---- Beats ---- */
+
+void jury_send_beat(struct jury *j, struct slice bytes)
 {
-    for (size_t i = 0; i < BEAT_STATUSES && is_member(member); i++) {
-        uint64_t *stamps = j->stamps[i];
-        if (beat_statuses[i] != status || stamp <= stamps[member - 1])
-            continue;
-        uint64_t before = jury_reached(stamps, JURY_QUORUM);
-        stamps[member - 1] = stamp;
-        uint64_t after = jury_reached(stamps, JURY_QUORUM);
-        return after > before ? after : 0;
-    }
-    return 0;
+    beats_note_sent(&j->beats, fields_stamp(bytes));
+}
+
+uint64_t jury_beat(struct jury *j, struct jury_speaker from, enum err status, uint64_t stamp)
+{
+    return recognize(j, from) ? beats_count(&j->beats, from.member, status, stamp) : 0;
+}
+
+void jury_lose_beats(struct jury *j, uint32_t member)
+{
+    CHECK(is_member(member));
+    beats_forget(&j->beats, member);
 }
 
 /* ---- judging ---- */
@@ -216,6 +253,14 @@ static uint32_t count_undecided(const struct jury_link *l)
     for (; streams != 0; streams &= streams - 1)
         count++;
     return count;
+}
+
+/* Returns whether the link is of no more use. If reports differ, it stays until it can show who is
+ * outvoted. The stall timer runs meanwhile, because two members have answered. */
+static bool is_hopeless(const struct jury_link *l, struct count c)
+{
+    const bool seeks_dissenter = c.equal < c.given && c.equal < DISSENT_QUORUM;
+    return c.equal + count_undecided(l) < (seeks_dissenter ? DISSENT_QUORUM : JURY_QUORUM);
 }
 
 static struct jury_report keep_agreed(struct jury *j, struct slice bytes)
@@ -295,7 +340,7 @@ static struct slice next_agreed_reply(struct jury *j, int64_t now_ns)
             reply = hand_over(j, c.bytes);
             continue;
         }
-        if (c.equal + count_undecided(l) < JURY_QUORUM)
+        if (is_hopeless(l, c))
             l->over =
                 c.equal < c.given ? "no four servers agree" : "fewer than four servers answer";
         note_waiting(l, c.given, now_ns);

@@ -10,7 +10,7 @@
  *   CONNECT      jury_open, and a new stream to each address
  *   DISCONNECT   jury_close
  *   SEND         jury_request
- *   KEEPALIVE    goes to each address unchanged; the answers go to jury_beat
+ *   KEEPALIVE    jury_send_beat, and then to each address unchanged; the answers go to jury_beat
  *
  * Only jury_next and jury_outgoing give results. After any call, repeat both until they return
  * false. All functions may be called while a result is being carried out. */
@@ -34,6 +34,12 @@ enum {
     JURY_CALM_MS = 60000, /* without a stall, after which the timeout halves */
 };
 
+/* Who speaks on a connection, according to the server's certificate. */
+struct jury_speaker {
+    uint32_t member;
+    uint64_t key; /* a checksum of its public key, not 0; a replacement changes it */
+};
+
 struct jury;
 struct jury *jury_new(uint32_t round_trip_ms);
 void jury_free(struct jury *j);
@@ -44,14 +50,21 @@ void jury_open(struct jury *j, const uint8_t tag[JURY_TAG_BYTES], uint32_t strea
 void jury_close(struct jury *j);
 /* A SessionRequest of the core. */
 void jury_request(struct jury *j, struct slice bytes);
-/* A message on a stream of the present link. `member` is the number in the server's certificate. */
-void jury_hear(struct jury *j, uint32_t stream, uint32_t member, struct slice bytes);
+/* A message on a stream of the present link. */
+void jury_hear(struct jury *j, uint32_t stream, struct jury_speaker from, struct slice bytes);
 /* That stream has ended. It is not opened again within the link. */
 void jury_lose(struct jury *j, uint32_t stream);
+/* Takes the next member that has contradicted the others since the last call, if there is one. */
+bool jury_outvoted(struct jury *j, struct jury_speaker *ret);
 
+/* Notes a KeepAliveRequest of the core. Only the answers to such Beats count. */
+void jury_send_beat(struct jury *j, struct slice bytes);
 /* A BeatAnswer for this session, on any stream. If it returns a stamp other than 0, the core gets a
  * KEEPALIVE event with that stamp and the same status. */
-uint64_t jury_beat(struct jury *j, uint32_t member, enum err status, uint64_t stamp);
+uint64_t jury_beat(struct jury *j, struct jury_speaker from, enum err status, uint64_t stamp);
+/* A stream that brought this member's BeatAnswers has ended, so they no longer count. A client that
+ * cannot reach a replaced member's new machine gets no other sign of the replacement. */
+void jury_lose_beats(struct jury *j, uint32_t member);
 
 struct jury_result {
     enum {

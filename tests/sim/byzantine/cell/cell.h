@@ -10,6 +10,7 @@
  *   distance.c     lying clocks, late links and half-cut-off crowds
  *   replacing.c    an operator replaces machines
  *   giving_up.c    ... or gives that up
+ *   succession.c   a new liar follows each one that is replaced
  *   liar_client.c  what liars tell clients */
 #ifndef TESTS_SIM_BYZANTINE_CELL_CELL_H
 #define TESTS_SIM_BYZANTINE_CELL_CELL_H
@@ -51,6 +52,9 @@ enum cell_tally {
     CELL_SKIPS,
     CELL_REPLACED,
     CELL_LIARS_REPLACED,
+    CELL_THIRD_LIARS,
+    CELL_UNSENT_STAMPS,
+    CELL_OUTVOTED,
     CELL_GIVEN_UP,
     CELL_RISES,
     CELL_FALSE_CLOCKS,
@@ -132,6 +136,16 @@ struct distance {
     uint32_t offers_max;
 };
 
+struct succession {
+    bool is_on;
+    uint32_t liars_count; /* that the run is to have */
+    uint32_t past;        /* a mask of the members that have lied */
+    uint32_t lie;         /* CELL_BEAT_OK or CELL_BEAT_EXPIRED, which each liar tells */
+    uint64_t ahead_ns;    /* is added to the stamps in those answers */
+    int64_t exposed_ns;   /* when the operator turns to the present liar */
+    uint32_t reached;     /* a mask of the only member that some clients reach in the end; or 0 */
+};
+
 struct juror {
     struct jury *jury; /* owned; NULL between two sessions */
     uint64_t channels[BFT_MEMBERS];
@@ -142,6 +156,7 @@ struct juror {
 /* What honest members have sent on one stream of a client, by channel id. */
 struct told {
     uint64_t count;
+    uint32_t machine; /* which of its member's machines took the stream */
 };
 
 struct cell {
@@ -155,6 +170,9 @@ struct cell {
     struct judge judge;
     struct distance distance;
     struct replacing replacing;
+    struct succession succession;
+    uint32_t machines[BFT_MEMBERS]; /* the number of each member's present machine, from 0 */
+    uint32_t faulty[BFT_MEMBERS];   /* a mask of its machines that have lied or had a wrong state */
     struct juror jurors[SIM_CLIENTS_MAX];
     struct told *told; /* owned */
     uint64_t told_count;
@@ -186,6 +204,8 @@ bool member_start(struct server *n);
 void member_stop(struct server *n);
 void member_step(struct server *n, struct replica_event *event);
 const struct state *member_state(const struct server *n);
+/* Returns who speaks on a stream. The key is the number of the machine plus one. */
+struct jury_speaker member_speaker(struct cell *c, const struct host_input *input);
 void members_release(struct cell *c);
 
 /* judge.c */
@@ -196,7 +216,8 @@ void judge_release(struct judge *j);
 void juror_effect(struct client *k, const struct client_effect *e);
 void juror_stepped(struct client *k);
 void juror_input(struct client *k, const struct host_input *input);
-void juror_beat(struct client *k, uint32_t server, enum err status, uint64_t stamp);
+void juror_beat(struct client *k, const struct host_input *input, enum err status, uint64_t stamp);
+void juror_beats_ended(struct client *k, uint32_t server);
 
 /* liar_peer.c */
 void liar_begin(struct cell *c);
@@ -237,6 +258,12 @@ bool replacing_judge(struct cell *c, const struct input *in, uint64_t view);
 const struct bft_key_set *replacing_key_set_of(struct cell *c, uint64_t slot);
 /* Whether the slot lies behind the end of the server's key set. */
 bool replacing_voids(const struct cell *c, const struct server *n, uint64_t slot);
+
+/* succession.c */
+void succession_draw(struct succession *s, struct prng *p, struct swarm *w, struct gang *g);
+/* Call it while the cell can spare a member. Returns whether the operator replaces one now. */
+bool succession_round(struct cell *c, uint32_t *ret_member);
+bool succession_cuts_off(const struct cell *c, uint32_t client, uint32_t member);
 
 /* giving_up.c; of honest members */
 void giving_up_overhear(struct cell *c, const struct server *n, struct slice relay);

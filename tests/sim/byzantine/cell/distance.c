@@ -63,7 +63,7 @@ bool distance_cuts_off(struct cell *c, uint32_t client, uint32_t member)
                 (c->distance.reached >> member & 1) == 0;
 
     c->tallies[CELL_CUT_OFF] += cuts;
-    return cuts;
+    return cuts || succession_cuts_off(c, client, member);
 }
 
 /* The time that an honest member signs is not before every honest clock. */

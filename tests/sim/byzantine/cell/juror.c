@@ -130,6 +130,7 @@ void juror_effect(struct client *k, const struct client_effect *e)
     } else if (e->kind == CLIENT_EFFECT_CONNECT) {
         begin_link(k, e->link);
     } else if (e->kind == CLIENT_EFFECT_KEEPALIVE) {
+        jury_send_beat(j->jury, buffer_slice(&e->bytes));
         for (uint32_t m = 0; m < BFT_MEMBERS; m++)
             if (!distance_cuts_off(cell_of(k->sim), k->index, m))
                 host_keepalive(k->host, m, buffer_slice(&e->bytes));
@@ -143,6 +144,19 @@ void juror_effect(struct client *k, const struct client_effect *e)
     }
 }
 
+static void check_outvoted(struct client *k)
+{
+    struct cell *c = cell_of(k->sim);
+
+    for (struct jury_speaker who; jury_outvoted(juror_of(k)->jury, &who);) {
+        if ((c->faulty[who.member - 1] >> (who.key - 1) & 1) != 0)
+            c->tallies[CELL_OUTVOTED]++;
+        else if (bft_count(c->gang.members) < 3)
+            journal_fail(&k->sim->journal, VERDICT_SAFETY, "client %u names the honest member %u",
+                         k->index, who.member);
+    }
+}
+
 void juror_input(struct client *k, const struct host_input *input)
 {
     struct juror *j = juror_of(k);
@@ -150,7 +164,9 @@ void juror_input(struct client *k, const struct host_input *input)
     if (j->channels[input->server] != input->channel || input->kind == HOST_CHANNEL_UP)
         return;
     if (input->kind == HOST_CHANNEL_MESSAGE) {
-        jury_hear(j->jury, input->server, input->server + 1, blob_slice(input->bytes));
+        jury_hear(j->jury, input->server, member_speaker(cell_of(k->sim), input),
+                  blob_slice(input->bytes));
+        check_outvoted(k);
     } else {
         j->channels[input->server] = 0;
         jury_lose(j->jury, input->server);
@@ -158,11 +174,23 @@ void juror_input(struct client *k, const struct host_input *input)
     juror_stepped(k);
 }
 
-void juror_beat(struct client *k, uint32_t server, enum err status, uint64_t stamp)
+void juror_beat(struct client *k, const struct host_input *input, enum err status, uint64_t stamp)
 {
+    const struct jury_speaker from = member_speaker(cell_of(k->sim), input);
+    const struct model_session *known = model_session(&k->sim->model, k->id);
     struct juror *j = juror_of(k);
 
-    if (j->jury != NULL && (stamp = jury_beat(j->jury, server + 1, status, stamp)) != 0)
-        client_step(k, &(struct client_event){
-                           .kind = CLIENT_EVENT_KEEPALIVE, .status = status, .stamp = stamp});
+    if (j->jury == NULL || (stamp = jury_beat(j->jury, from, status, stamp)) == 0)
+        return;
+    if (status == ERR_EXPIRED && known != NULL && known->alive)
+        journal_fail(&k->sim->journal, VERDICT_SAFETY,
+                     "client %u is told that its session has expired, but it is open", k->index);
+    client_step(k, &(struct client_event){
+                       .kind = CLIENT_EVENT_KEEPALIVE, .status = status, .stamp = stamp});
+}
+
+void juror_beats_ended(struct client *k, uint32_t server)
+{
+    if (juror_of(k)->jury != NULL)
+        jury_lose_beats(juror_of(k)->jury, server + 1);
 }

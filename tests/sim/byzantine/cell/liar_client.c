@@ -23,6 +23,8 @@ void liar_hears_client(struct server *n, const struct replica_event *event)
 
     if (channel == NULL || channel->kind != REPLICA_STREAM_KEEPALIVE)
         return;
+    if (c->succession.is_on)
+        c->gang.mood |= 1u << c->succession.lie;
     if (tells(c, CELL_BEAT_OK))
         answer.status = COORD__V1__STATUS__OK;
     else if (tells(c, CELL_BEAT_EXPIRED))
@@ -37,7 +39,8 @@ void liar_hears_client(struct server *n, const struct replica_event *event)
         struct blob *bytes;
 
         answer.session = m->beats[i]->session;
-        answer.stamp = m->beats[i]->stamp;
+        answer.stamp = m->beats[i]->stamp + c->succession.ahead_ns;
+        c->tallies[CELL_UNSENT_STAMPS] += c->succession.ahead_ns != 0;
         bytes = packed(&reply.base);
         channel_send_to_host(n->sim, n->index, event->stream, bytes);
         blob_unref(bytes);

@@ -128,6 +128,11 @@ static struct told *told_on(struct cell *c, uint64_t channel)
     return &c->told[channel];
 }
 
+struct jury_speaker member_speaker(struct cell *c, const struct host_input *input)
+{
+    return (struct jury_speaker){input->server + 1, told_on(c, input->channel)->machine + 1};
+}
+
 static void check_report(struct cell *c, const struct server *n, uint64_t channel,
                          const Coord__V1__Report *report)
 {
@@ -211,6 +216,10 @@ void member_step(struct server *n, struct replica_event *event)
         liar_hears_client(n, event);
     if (is_liar(c, n->index) && event->kind == REPLICA_EVENT_PEER_MESSAGE)
         liar_hears_peer(n, event);
+    if (event->kind == REPLICA_EVENT_STREAM_OPENED && event->stream < OPERATOR_STREAM)
+        told_on(c, event->stream)->machine = c->machines[n->index];
+    if (is_liar(c, n->index) || n->flipped)
+        c->faulty[n->index] |= 1u << c->machines[n->index];
     bft_replica_step(n->other, event, &n->effects);
     if (event->kind == REPLICA_EVENT_TIME && n->effects.wake_at_ns < event->now_ns)
         journal_fail(&c->sim.journal, VERDICT_LIVENESS,

@@ -133,11 +133,23 @@ static void exchange(struct cell *c, struct server *n)
     n->config.incarnation = incarnation_for(p->key_set + 1);
     disk_mark_joining(&n->disk, n->id, n->config.incarnation);
     c->keys[n->index].own = c->keys[n->index].members[n->index] = key_for(p->key_set + 1);
+    c->machines[n->index]++;
     c->tallies[CELL_REPLACED]++;
     c->tallies[CELL_LIARS_REPLACED] += is_liar(c, n->index);
     c->gang.members &= ~(1u << n->index);
     p->key_set = 0;
     server_start(n);
+}
+
+/* Returns whether a replacement begins. */
+static bool choose(struct cell *c, uint32_t *ret_member)
+{
+    if (c->succession.is_on)
+        return succession_round(c, ret_member);
+    if (!often(&c->random, BEGINS_PERCENT))
+        return false;
+    *ret_member = between(&c->random, 0, BFT_MEMBERS - 1);
+    return true;
 }
 
 static void on_round(void *object, const struct queue_item *item)
@@ -149,9 +161,8 @@ static void on_round(void *object, const struct queue_item *item)
     (void)item;
     sim_after(&c->sim, sim_around_ms(&c->random, ROUND_MS), on_round, c, 0, 0, 0, NULL);
     if (p->key_set == 0 && c->sim.phase == PHASE_FAULTS && p->ends_count + 1 < KEY_SETS_MAX &&
-        catching_up_can_spare(c) && often(&c->random, BEGINS_PERCENT)) {
+        catching_up_can_spare(c) && choose(c, &p->member)) {
         p->key_set = p->ends_count + 1;
-        p->member = between(&c->random, 0, BFT_MEMBERS - 1);
         bool is_refused =
             (c->gang.members & ~(1u << p->member)) != 0 && often(&c->random, REFUSED_PERCENT);
 
@@ -169,6 +180,7 @@ static void on_round(void *object, const struct queue_item *item)
 /* A dead member, or one with a wrong state, would be a second fault. */
 void replacing_begin(struct cell *c)
 {
-    if (c->sim.swarm.dead_at_end == 0 && c->sim.swarm.flip_every_ms == 0 && often(&c->random, 50))
+    if (c->sim.swarm.dead_at_end == 0 && c->sim.swarm.flip_every_ms == 0 &&
+        (c->succession.is_on || often(&c->random, 50)))
         sim_after(&c->sim, 0, on_round, c, 0, 0, 0, NULL);
 }

@@ -5,10 +5,11 @@
 #include <stdlib.h>
 
 #include "libcoord/base/check.h"
+#include "tests/sim/byzantine/byzantine.h"
 #include "tests/sim/byzantine/cell/cell.h"
 #include "tests/sim/check_keep.h"
 
-enum { SKEW_MS_MAX = 1000, ACCESS_LISTS_ONE_IN = 5 };
+enum { SKEW_MS_MAX = 1000, ACCESS_LISTS_ONE_IN = 5, SUCCESSIVE_ONE_IN = 11 };
 
 static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_MUTE] = "messages withheld from members",
@@ -36,6 +37,9 @@ static const char *const names[CELL_OWN_TALLIES] = {
     [CELL_SKIPS] = "members that skipped ahead",
     [CELL_REPLACED] = "machines replaced",
     [CELL_LIARS_REPLACED] = "liars among them",
+    [CELL_THIRD_LIARS] = "runs with three liars replaced",
+    [CELL_UNSENT_STAMPS] = "echoes of Beats that nobody sent",
+    [CELL_OUTVOTED] = "faulty members named by a client",
     [CELL_GIVEN_UP] = "replacements that liars refuse",
     [CELL_RISES] = "rises of the level",
     [CELL_FALSE_CLOCKS] = "runs with lying clocks",
@@ -56,9 +60,9 @@ static const enum count shown[] = {
 enum { SHOWN_COUNT = sizeof shown / sizeof shown[0] };
 _Static_assert(CELL_OWN_TALLIES + (int)SHOWN_COUNT <= (int)CELL_TALLIES_MAX, "they fit");
 
-static const struct variant variant = {member_start,  member_stop,  member_step,
-                                       judge_write,   member_state, juror_effect,
-                                       juror_stepped, juror_input,  juror_beat};
+static const struct variant variant = {member_start, member_stop,      member_step,   judge_write,
+                                       member_state, juror_effect,     juror_stepped, juror_input,
+                                       juror_beat,   juror_beats_ended};
 
 static void at_most(uint32_t *value, uint32_t most)
 {
@@ -95,19 +99,24 @@ static void adapt(struct swarm *w, struct prng *p, uint32_t liars)
             w->pause_every_ms = w->sync_fail_every_ms = w->crash_at_checkpoint_ppm = 0;
 }
 
-static void draw(uint64_t seed, int liars, struct prng *p, struct swarm *w, struct gang *g)
+static void draw(uint64_t seed, int liars, struct prng *p, struct swarm *w, struct gang *g,
+                 struct succession *s)
 {
+    const bool is_successive =
+        liars == LIARS_SUCCESSIVE || (liars < 0 && seed % SUCCESSIVE_ONE_IN == 0);
     uint32_t count;
 
     prng_init(p, ~seed);
     count = between(p, 0, 4);
-    count = liars >= 0 ? (uint32_t)liars : (count + 1) / 2;
+    count = is_successive ? 1 : liars >= 0 ? (uint32_t)liars : (count + 1) / 2;
     while (bft_count(g->members) < count)
         g->members |= 1u << between(p, 0, BFT_MEMBERS - 1);
     for (uint32_t lie = 0; lie < CELL_LIES && count > 0; lie++)
         g->repertoire |= (uint32_t)often(p, 50) << lie;
     swarm_draw_common(w, seed);
     adapt(w, p, count);
+    if (is_successive)
+        succession_draw(s, p, w, g);
     if (seed % ACCESS_LISTS_ONE_IN == 0) { /* every call of that weight sets a list */
         w->set_list_ppm = 1000000;
         w->weight_execute = 15;
@@ -117,11 +126,14 @@ static void draw(uint64_t seed, int liars, struct prng *p, struct swarm *w, stru
 void cell_describe(uint64_t seed, int liars)
 {
     struct gang g = {0};
+    struct succession s = {0};
     struct prng p;
     struct swarm w;
 
-    draw(seed, liars, &p, &w, &g);
+    draw(seed, liars, &p, &w, &g, &s);
     printf("a whole cell; liars %#x with the lies %#x\n", g.members, g.repertoire);
+    if (s.is_on)
+        printf("%u members lie, one after another\n", s.liars_count);
     swarm_print(&w, stdout);
 }
 
@@ -171,7 +183,7 @@ void cell_run(uint64_t seed, int liars, FILE *trace, bool hash_trace, struct out
     struct cell *c = check_calloc(1, sizeof *c);
     struct swarm w;
 
-    draw(seed, liars, &c->random, &w, &c->gang);
+    draw(seed, liars, &c->random, &w, &c->gang, &c->succession);
     sim_init(&c->sim, seed ^ seed >> 4, &w, trace, hash_trace); /* its low bits choose, too */
     begin(c, tallies);
     catching_up_begin(c);
@@ -188,7 +200,7 @@ uint64_t cell_run_given(uint64_t seed, int liars, const struct swarm *given, FIL
     uint64_t tallies[CELL_TALLIES_MAX] = {0}, jeopardies;
     struct swarm ignored;
 
-    draw(seed, liars, &c->random, &ignored, &c->gang);
+    draw(seed, liars, &c->random, &ignored, &c->gang, &c->succession);
     sim_init(&c->sim, seed, given, trace, false);
     begin(c, tallies);
     sim_play(&c->sim);

@@ -29,9 +29,38 @@ enum { OLD_WAIT_MS = 5 * 60 * 1000, OLD_WAITS_MAX = 10 /* further locks are not 
 static const struct option_row option_strict = {.name = "strict",
                                                 .help = "also exit with 1 for a remark"};
 
+/* Names the members of a Byzantine cell that gave false answers to this command's reads, and
+ * returns whether there are any. A read ends with the fourth answer, so the fifth gets some time.
+ */
+static bool check_answers(struct cell *cell, struct findings *f, const coord_status *s)
+{
+    coord_status *later;
+    if (!s->list->byzantine)
+        return false;
+    signals_sleep(SECOND_LOOK_MS);
+    if (coord_status_get(cell->client, cell->deadline_ms, &later) != COORD_OK)
+        return false;
+    bool any = findings_of_outvoted(f, later);
+    coord_status_free(later);
+    return any;
+}
+
+static void explain_failed_read(struct cell *cell, struct findings *f, const coord_status *s)
+{
+    char *detail = memory_join(coord_error_detail(), "", "");
+    if (check_answers(cell, f, s))
+        findings_remedy(findings_add(f, true, "reads", 0, "the cell serves no read: %s", detail),
+                        "four members must agree, so bring back each one that is not outvoted");
+    else
+        findings_remedy(
+            findings_add(f, true, "reads", 0, "the leader does not serve a read: %s", detail),
+            "look for overload with 'coordctl top', or move the leadership: coordctl step-down");
+    free(detail);
+}
+
 /* In a Paxos cell it opens no session, so it also works when the cell refuses writes. False if the
  * cell serves no read. */
-static bool check_quotas(struct cell *cell, struct findings *f)
+static bool check_quotas(struct cell *cell, struct findings *f, const coord_status *s)
 {
     coord_quota_listing *listing;
     coord_error error = reader_open(cell->client, cell->deadline_ms, &cell->session);
@@ -41,10 +70,7 @@ static bool check_quotas(struct cell *cell, struct findings *f)
         findings_of_quotas(f, listing);
         coord_quota_listing_free(listing);
     } else if (cell_exit_code(error) == EXIT_UNREACHABLE || error == COORD_ERR_THROTTLED) {
-        findings_remedy(
-            findings_add(f, true, "reads", 0, "the leader does not serve a read: %s",
-                         coord_error_detail()),
-            "look for overload with 'coordctl top', or move the leadership: coordctl step-down");
+        explain_failed_read(cell, f, s);
         return false;
     }
     return cell->session != NULL;
@@ -271,9 +297,11 @@ static int examine(struct cell *cell, struct findings *f)
         check_cells(cell, f, status);
         if (!standing_serves(status))
             code = EXIT_NOT_SERVING;
-        if (code == EXIT_DONE && status->list->epoch_wait_ms == 0 && check_quotas(cell, f)) {
+        if (code == EXIT_DONE && status->list->epoch_wait_ms == 0 &&
+            check_quotas(cell, f, status)) {
             check_waits(cell, f, status);
             check_exposure(cell, f, status);
+            (void)check_answers(cell, f, status);
         }
     }
     if (expiry_of_own(&own))

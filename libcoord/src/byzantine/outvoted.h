@@ -1,0 +1,19 @@
+/* outvoted.h - a client remembers the members that its sessions' juries have outvoted, until it
+ * meets their successors. Any thread may call these functions, under any lock. */
+#ifndef LIBCOORD_BYZANTINE_OUTVOTED_H
+#define LIBCOORD_BYZANTINE_OUTVOTED_H
+
+#include <coord/admin.h>
+
+#include "libcoord/src/io/io.h"
+
+/* Takes over what the jury has found. */
+void outvoted_collect(struct coord_client *c, struct jury *jury);
+/* Clears the member's name if a new connection shows that it has another key. */
+void outvoted_meet(struct coord_client *c, struct jury_speaker server);
+/* Appends the outvoted members, if there are any, to the detail of an error. */
+void outvoted_explain(const struct coord_client *c, char detail[DETAIL_BYTES]);
+/* Adds a warning of the kind "outvoted" for each of them. */
+void outvoted_warn(const struct coord_client *c, coord_status *status);
+
+#endif
