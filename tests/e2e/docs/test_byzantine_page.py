@@ -53,6 +53,29 @@ class Page(manual.Page):
         self.follow("Replacing a machine")
         self.follow("Two or more machines are lost")
 
+    def test_users_are_admitted_and_removed_beside_a_holder(self):
+        own = self.scene(byzantine.Byzantine())
+        (self.folder / "certs").symlink_to(own.certs.dir)
+        shutil.copy(own.certs.dir / "members.pem", self.folder)
+        self.use(shutil.copytree(own.certs.user("alice", "--operator"), self.folder / "alice"))
+        own.tls = os.environ["COORD_TLS"]
+        own.ok("put", "/greeting", "hello")
+        holder = self.enterContext(own.begin("lock", "--ttl", "30s", "/held"))
+        sequencer, run = holder.line(0, 60), self._run
+
+        def at_each_party(step):
+            if step.machine != "a":
+                return run(step)
+            counts = {server: server.said().count("enforcing admitted.txt") for server in own.servers}
+            said = "".join(run(step._replace(machine=name)) for name in "abcde")
+            if "mv " in step.command:
+                cell.until(lambda: all(server.said().count("enforcing admitted.txt") > count for server, count in counts.items()),
+                           30, "all have read the file")
+            return said
+        self._run = at_each_party
+        self.follow("Admitting users")
+        self.assertEqual((own.ok("check", sequencer), holder.process.poll(), holder.complained()), ("held\n", None, ""))
+
 
 if __name__ == "__main__":
     cell.main()

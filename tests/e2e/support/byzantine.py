@@ -1,6 +1,7 @@
 """A Byzantine cell of real servers, of which some may lie (tests/liar/README.md)."""
 
 import os
+import pathlib
 import re
 from collections.abc import Mapping
 
@@ -48,6 +49,13 @@ class Byzantine(cell.Cell):
     def told(self, number: int) -> set[str]:
         """The lies that a member has told so far."""
         return set(re.findall(r" lie kind=(\S+)", self.server(number).said()))
+
+    def admit(self, text: str | bytes, *numbers: int) -> None:
+        """Replaces the admitted.txt of these members."""
+        for number in numbers:
+            new = pathlib.Path(self.server(number).directory, "tls/admitted.new")
+            new.write_bytes(text.encode() if isinstance(text, str) else text)
+            new.rename(new.with_suffix(".txt"))
 
     def contend(self, count: int, rounds: int) -> None:
         done = cell.run([CONTEND, str(count), str(rounds)], 600, env=self.environment())
