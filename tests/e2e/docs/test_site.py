@@ -18,7 +18,7 @@ from support import browser, cell
 SITE = pathlib.Path(cell.ROOT, "build/site")
 # For each kind of query, the pages that describe it and how it is written there.
 QUERIES = {"options": ("man/*.1.html", r"(?<![\w-])--[a-z][a-z-]+"), "functions": ("man/*.3.html", r"<h1[^>]*>(coord_\w+)"),
-           "messages": ("docs/**/*.html", r'(?<=[ >])"([a-z]+[:,]? [a-z]+[:,]? [a-z :,-]+)"')}
+           "messages": ("docs/**/*.html", r'(?<=[ >])"(?=[a-z]+[:,]? )([^"<\n]{12,80})"')}
 CUT_OFF = """[...document.querySelectorAll('table')].filter(table => table.scrollWidth > table.parentElement.clientWidth + 2 ||
     table.getBoundingClientRect().right > innerWidth).length"""
 
