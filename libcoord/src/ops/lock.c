@@ -132,7 +132,7 @@ bool lock_is_lost(const struct coord_lock *lock, int64_t now)
            s->state == COORD_SESSION_EXPIRED || s->state == COORD_SESSION_ENDED;
 }
 
-bool coord_lock_lost(const coord_lock *lock)
+bool coord_lock_lost(coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))
         return true;
@@ -169,7 +169,7 @@ coord_session *coord_lock_session(const coord_lock *lock)
     return lock == NULL || is_inherited(lock) ? NULL : lock->node->session;
 }
 
-int64_t coord_lock_safe_ms(const coord_lock *lock)
+int64_t coord_lock_safe_ms(coord_lock *lock)
 {
     if (lock == NULL || is_inherited(lock))
         return 0;

@@ -32,7 +32,7 @@ static int64_t now_us(void)
     return now.tv_sec * INT64_C(1000000) + now.tv_nsec / 1000;
 }
 
-static bool step(const coord_lock *lock)
+static bool step(coord_lock *lock)
 {
     int64_t began = now_us(), promised = began + coord_lock_safe_ms(lock) * 1000;
     bool goes_on = coord_lock_sleep(lock, STEP_MS) == COORD_OK;
