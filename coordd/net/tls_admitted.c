@@ -59,6 +59,15 @@ static char *trim(char *text)
     return text + strspn(text, " \t");
 }
 
+/* A name may have blanks, so two entries without a line feed between them would pass as one. */
+static bool has_key_inside(const char *name)
+{
+    for (const char *at = strpbrk(name, " \t"); at != NULL; at = strpbrk(at + 1, " \t"))
+        if (strspn(at + 1, "0123456789abcdefABCDEF") >= KEY_DIGITS)
+            return true;
+    return false;
+}
+
 /* Returns NULL, or what is wrong. The key comes last, so a line that was cut short is invalid. */
 static const char *parse_line(char *line, struct buffer *entries)
 {
@@ -79,6 +88,8 @@ static const char *parse_line(char *line, struct buffer *entries)
         return "must begin with `user` or `operator`";
     if (strlen(digits) != KEY_DIGITS || !hex_decode(digits, key, sizeof key))
         return "must end with a key of 64 hexadecimal digits";
+    if (has_key_inside(name))
+        return "has two keys; end each entry with a line feed";
     if (colon != NULL && strncmp(colon, "://", strlen("://")) != 0)
         return "has a name with a ':' that is no URI";
     if (snprintf(principal, sizeof principal, "%s%s", is_operator ? OPERATOR_PREFIX : "", name) >=

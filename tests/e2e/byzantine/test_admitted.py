@@ -235,8 +235,10 @@ class Files(Scene):
             (f"user {256 * 'n'} {key}", "line 1 has a name that is too long"),
             (5000 * "#" + self.bob_line, "line 1 is too long"),
             ("user", "line 1 is not ROLE"),
+            (self.root_line.strip() + self.bob_line, "line 1 has two keys"),
+            (f"{self.root_line.strip()}\r{self.bob_line}", "line 1 has two keys"),
         ]
-        for cases in damage[:5], damage[5:]:
+        for cases in damage[:5], damage[5:10], damage[10:]:
             for number, (text, _) in zip(ALL, cases):
                 own.admit(text, number)
             for number, (_, cause) in zip(ALL, cases):
