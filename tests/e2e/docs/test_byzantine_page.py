@@ -57,13 +57,18 @@ class Page(manual.Page):
         own = self.scene(byzantine.Byzantine())
         (self.folder / "certs").symlink_to(own.certs.dir)
         shutil.copy(own.certs.dir / "members.pem", self.folder)
-        self.use(shutil.copytree(own.certs.user("alice", "--operator"), self.folder / "alice"))
+        known_to_the_ca = shutil.copytree(own.certs.user("alice", "--operator"), self.folder / "old")
+        self.use(own.certs.user("carol"))
         own.tls = os.environ["COORD_TLS"]
+        users = self.folder / "users.txt"
+        users.write_text(own.ok("cert", "pin", own.tls))
         own.ok("put", "/greeting", "hello")
         holder = self.enterContext(own.begin("lock", "--ttl", "30s", "/held"))
         sequencer, run = holder.line(0, 60), self._run
 
         def at_each_party(step):
+            if step.command.startswith("sed "):  # The file has been saved on Windows meanwhile.
+                users.write_text(users.read_text(), newline="\r\n")
             if step.machine != "a":
                 return run(step)
             counts = {server: server.said().count("enforcing admitted.txt") for server in own.servers}
@@ -74,6 +79,8 @@ class Page(manual.Page):
             return said
         self._run = at_each_party
         self.follow("Admitting users")
+        run(manual.Step("", "coordctl get /greeting --tls-dir alice", ["hello"]))
+        run(manual.Step("", f"coordctl get /greeting --tls-dir {known_to_the_ca}", ["...not admitted...", "(exit 69)"]))
         self.assertEqual((own.ok("check", sequencer), holder.process.poll(), holder.complained()), ("held\n", None, ""))
 
 
