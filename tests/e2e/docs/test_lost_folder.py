@@ -37,6 +37,14 @@ class LostFolder(hosts.Hosts):
         self.program("sync", "exit 1")
         self.sh(f"./roll-out {HOSTS}", "(exit 1)")
 
+    def test_the_new_ca_stays_when_its_steps_are_repeated(self):
+        self.sh(f"coordctl setup prod {HOSTS} && ./roll-out {HOSTS} && mv prod lost")
+        self.sh("mkdir prod && : >prod/coordd.conf")  # A failed ssh leaves this.
+        self.follow("Trust both CAs")
+        self.sh("cp prod/ca/cert.pem first.pem")
+        self.follow("Trust both CAs")
+        self.sh("cmp prod/ca/cert.pem first.pem && diff -B prod/member-1/coordd.conf lost/member-1/coordd.conf")
+
     def test_a_holder_keeps_its_lock_while_a_lost_ca_is_replaced(self):
         self.set_up()
         self.sh("for name in alice bob; do coordctl cert user prod $name && cp -rL prod/$name .; done")
