@@ -1,5 +1,5 @@
 /* `lead PATH VALUE` leads whenever it can, through every outage, until it gets SIGTERM. */
-#define _GNU_SOURCE
+#define _GNU_SOURCE 1
 #include <coord/coord.h>
 #include <signal.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* `server PORT` answers UDP requests in 32 threads, until it gets SIGTERM. A request is the number
  * of an account. Among all copies of this server, only one thread works on an account at a time. */
-#define _GNU_SOURCE
+#define _GNU_SOURCE 1
 #include <arpa/inet.h>
 #include <coord/coord.h>
 #include <err.h>
