@@ -6,7 +6,7 @@ import java.time.Duration;
 public class Lead {
 
   public static void main(String[] args) throws InterruptedException {
-    Cell cell = Cell.create();
+    Cell cell = Cell.builder().onRetry(System.err::println).build();
     // Without this, the successor would wait for the lease to end.
     Runtime.getRuntime().addShutdownHook(new Thread(cell::close));
     try {

@@ -11,13 +11,9 @@ async function schedule(grant) {
   }
 }
 
+const cell = new Cell({ onRetry: (error) => console.error(error.message) });
 try {
-  await new Cell().lead(
-    "/scheduler/leader",
-    "10.0.0.7:8080",
-    { signal: shutdown.signal },
-    schedule,
-  );
+  await cell.lead("/scheduler/leader", "10.0.0.7:8080", { signal: shutdown.signal }, schedule);
 } catch (error) {
   if (!shutdown.signal.aborted) throw error;
 }

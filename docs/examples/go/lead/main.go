@@ -15,7 +15,8 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err := coord.New("").Lead(ctx, "/scheduler/leader", "10.0.0.7:8080", schedule)
+	cell := coord.New("", coord.OnRetry(func(err error) { log.Print(err) }))
+	err := cell.Lead(ctx, "/scheduler/leader", "10.0.0.7:8080", schedule)
 	if ctx.Err() == nil {
 		log.Fatal(err)
 	}
