@@ -7,11 +7,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "coordd/os/pending_io.h"
@@ -65,6 +69,35 @@ static bool has_no_disk(int fd)
     return fstatfs(fd, &about) == 0 && (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC);
 }
 
+static bool survives_mincore;
+
+/* The child has no flags, so it runs no fork handlers, and its end sends no SIGCHLD. */
+static void try_mincore_in_child(void)
+{
+    int status = -1;
+    pid_t child = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+
+    if (child == 0) {
+        (void)syscall(SYS_prctl, (long)PR_SET_DUMPABLE, 0L, 0L, 0L, 0L);
+        (void)syscall(SYS_mincore, 0L, 0L, 0L);
+        (void)syscall(SYS_exit_group, 0L);
+    }
+    while (child > 0 && waitpid(child, &status, __WALL) < 0 && errno == EINTR)
+        continue;
+    survives_mincore = status == 0;
+}
+
+/* systemd's SystemCallFilter=@system-service lacks mincore, and by default it kills the caller. */
+static bool may_call_mincore(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    if (prctl(PR_GET_SECCOMP) <= 0)
+        return true;
+    CHECK(pthread_once(&once, try_mincore_in_child) == 0);
+    return survives_mincore;
+}
+
 /* Returns true if any page of the piece is cached, or if the kernel does not tell. */
 static bool is_cached(int fd, off_t at)
 {
@@ -107,7 +140,7 @@ static int evict_rest(int fd, off_t size)
     for (off_t at = 0; error == 0 && at < size; at += PIECE_BYTES) {
         uint32_t io = pending_io_begin(IO_WRITE, 0);
 
-        if (is_cached(fd, at))
+        if (!may_call_mincore() || is_cached(fd, at))
             error = rewrite_piece(fd, at, size, piece);
         pending_io_end(io);
         /* A server must also start on a full disk, and where direct I/O is refused this late. */

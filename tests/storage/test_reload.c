@@ -4,13 +4,18 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
 #include <linux/magic.h>
+#include <linux/seccomp.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "coordd/storage/epoch_file.h"
@@ -104,8 +109,29 @@ static void test_reload__the_facts_of_an_epoch_are_those_of_the_disk(void)
     fixture_remove(&f);
 }
 
+/* Reloads in a child that dies of mincore, as under systemd's SystemCallFilter=@system-service. */
+static int reload_under_a_filter(int fd)
+{
+    struct sock_filter rules[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_mincore, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog filter = {sizeof rules / sizeof rules[0], rules};
+    int status = -1;
+    pid_t child = fork();
+
+    if (child == 0)
+        _exit(prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
+              prctl(PR_SET_SECCOMP, (long)SECCOMP_MODE_FILTER, &filter) != 0 ||
+              page_cache_reload(fd) != 0);
+    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+    return status;
+}
+
 /* The file is in /var/tmp, because TMPDIR is often a tmpfs. */
-static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
+static void check_mapped_pages(int (*reload)(int fd))
 {
     enum { BYTES = 3 * 1024 * 1024 + 77 };
     static unsigned char cached[BYTES / 4096 + 1];
@@ -122,7 +148,7 @@ static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
     struct blob *value = fixture_value(1, BYTES);
     CU_ASSERT_EQUAL(write(fd, blob_slice(value).data, BYTES), BYTES);
     void *mapped = mmap(NULL, BYTES, PROT_READ, MAP_SHARED | MAP_POPULATE, fd, 0);
-    CU_ASSERT_EQUAL(page_cache_reload(fd), 0);
+    CU_ASSERT_EQUAL(reload(fd), 0);
     CU_ASSERT_EQUAL_FATAL(mincore(mapped, BYTES, cached), 0);
     /* Cutting the padding off reads the last page again. */
     CU_ASSERT_PTR_NULL(memchr(cached, 1, BYTES / (size_t)sysconf(_SC_PAGESIZE)));
@@ -133,9 +159,21 @@ static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
     close(fd);
 }
 
+static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
+{
+    check_mapped_pages(page_cache_reload);
+}
+
+static void test_reload__a_filter_that_kills_for_mincore_ends_no_start(void)
+{
+    check_mapped_pages(reload_under_a_filter);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        /* This comes first, because a process tries mincore only once. */
+        TEST(test_reload__a_filter_that_kills_for_mincore_ends_no_start),
         TEST(test_reload__positions_are_read_from_the_disk_and_outlive_a_failed_sync),
         TEST(test_reload__a_join_takes_no_incarnation_that_only_the_cache_has),
         TEST(test_reload__the_facts_of_an_epoch_are_those_of_the_disk),
