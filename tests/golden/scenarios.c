@@ -145,7 +145,7 @@ void scenario_lock_passed_on(struct cell *c, struct trace *t)
     trace_begin(t);
     trace_say(t, "%d leads, and three clients have sessions. A gets the lock.", leader + 1);
     acquire(c, &holder);
-    trace_say(t, "B has to wait for it.");
+    trace_say(t, "B has to wait for it. The leader holds the request back for the release.");
     acquire(c, &next);
     trace_say(t, "C watches it.");
     watch_lock(c, &watcher);
