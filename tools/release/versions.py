@@ -30,6 +30,7 @@ PLACES = (
     ("docs/operate/packages.md", r"^name=coord-", "number"),
     ("docs/reference/clients.md", r"coord-image-", "number"),
     ("docs/reference/clients.md", r":7470 coord:", "number"),
+    ("docs/reference/clients.md", r'\$9" coord:', "number"),
     ("docs/reference/clients.md", r"image: coord:", "number"),
     ("docs/use/java.md", r"target/coord-client-", "number"),
     ("docs/use/java.md", r"<artifactId>coord-client</artifactId>\s*<version>", "number"),
