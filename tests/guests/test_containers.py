@@ -76,6 +76,8 @@ def sh(line, **options):
 
 
 class Containers(unittest.TestCase):
+    image: str
+
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-guest-")))

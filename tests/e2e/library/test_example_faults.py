@@ -23,7 +23,13 @@ SHORT_PROGRAMS = {"cron", "election", "fence_sqlite", "lock"}
 
 def until(condition, what):
     """Polls slowly, because most waits last a whole lease."""
-    return cell.until(lambda: condition() or time.sleep(1), 60, what)
+
+    def check():
+        if not (result := condition()):
+            time.sleep(1)
+        return result
+
+    return cell.until(check, 60, what)
 
 
 class Example(contextlib.ExitStack):
@@ -54,6 +60,10 @@ class Example(contextlib.ExitStack):
 
     def sessions(self, copy):
         return {s["session"] for s in self.cell.json("session", "ls")["sessions"] if s["pid"] == copy.owner}
+
+    def works(self):
+        """Waits until a copy shows that it works."""
+        raise NotImplementedError
 
     def check_order(self):
         """Fails if the lines show that two copies have worked at once."""

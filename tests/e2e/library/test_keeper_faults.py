@@ -31,6 +31,8 @@ def steps(user):
 
 
 class Users(unittest.TestCase):
+    cell: cell.Cell
+
     @classmethod
     def setUpClass(cls):
         top = cls.enterClassContext(tempfile.TemporaryDirectory())

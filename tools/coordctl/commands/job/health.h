@@ -4,7 +4,7 @@
 
 #include "tools/coordctl/commands/job/record.h"
 
-/* The states from HEALTH_FAILED on are trouble. docs/reference/scheduled-jobs.md defines them all. */
+/* The states from HEALTH_FAILED on are trouble. docs/reference/scheduled-jobs.md defines them. */
 enum health {
     HEALTH_OK,
     HEALTH_NEW,
