@@ -17,15 +17,32 @@ static coord_keeper *keeper;
 static coord_client *client;
 static coord_session *rival;
 static int throttles_count;
+static atomic_int acquires_count;
+static bool stops_after_borrow;
 
 coord_error __real_lock_acquire(struct call *c, const struct lock_wish *wish);
 coord_error __wrap_lock_acquire(struct call *c, const struct lock_wish *wish);
 coord_error __wrap_lock_acquire(struct call *c, const struct lock_wish *wish)
 {
+    acquires_count++;
     if (throttles_count == 0)
         return __real_lock_acquire(c, wish);
     throttles_count--;
     return fail(COORD_ERR_THROTTLED, "too many calls");
+}
+
+/* Plays another thread, which is told of a stop and resumes the session in order to write. */
+coord_error __real_keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
+coord_error __wrap_keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
+coord_error __wrap_keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session)
+{
+    coord_error e = __real_keeper_borrow(k, deadline_ns, ret_session);
+    if (e == COORD_OK && stops_after_borrow) {
+        coord_keeper_stop(k);
+        CU_ASSERT_EQUAL(keeper_refusal(k), COORD_ERR_CANCELLED);
+        coord_session_resume(*ret_session);
+    }
+    return e;
 }
 
 static void connect_with(uint32_t ttl_ms)
@@ -187,6 +204,40 @@ static void test_keeper__a_close_wakes_sleepers_and_waiters(void)
     }
 }
 
+static void test_keeper__a_resume_does_not_undo_a_stop_for_a_claim(void)
+{
+    int terms_count = 0;
+    coord_lock *none = NULL;
+    stops_after_borrow = true;
+    acquires_count = 0;
+    connect_with(LONG_TTL_MS);
+    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/resumed", NULL, MS, &none), COORD_ERR_CANCELLED);
+    (void)coord_keeper_close(keeper, MS);
+    connect_with(LONG_TTL_MS);
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/resumed", "", 0, NULL, lose_yield_and_fail, &terms_count),
+                    COORD_ERR_CANCELLED);
+    (void)coord_keeper_close(keeper, MS);
+    stops_after_borrow = false;
+    CU_ASSERT_EQUAL(acquires_count, 0);
+}
+
+static void test_keeper__a_resume_does_not_undo_a_stop_for_a_borrowers_sleep(void)
+{
+    coord_session *session = NULL;
+    coord_lock *lock = NULL;
+    connect_with(LONG_TTL_MS);
+    OK(coord_keeper_borrow(keeper, MS, &session));
+    OK(coord_lock_path(session, "/borrowed", NULL, MS, &lock));
+    coord_keeper_stop(keeper);
+    CU_ASSERT_EQUAL(coord_lock_sleep(lock, MS), COORD_ERR_CANCELLED);
+    coord_session_resume(session);
+    CU_ASSERT_EQUAL(coord_lock_sleep(lock, 0), COORD_ERR_CANCELLED);
+    OK(coord_check_sequencer(session, coord_lock_sequencer(lock), MS));
+    OK(coord_unlock(lock, MS));
+    coord_keeper_return(session);
+    (void)coord_keeper_close(keeper, MS);
+}
+
 static bool is_renewed_or_over(void *session)
 {
     return coord_session_safe_ms(session) > SHORT_TTL_MS / 2 ||
@@ -272,6 +323,8 @@ int main(int argc, char **argv)
         TEST(test_keeper__a_borrowed_session_outlives_its_replacement),
         TEST(test_keeper__a_close_hands_on_no_lock_that_is_in_use),
         TEST(test_keeper__a_close_wakes_sleepers_and_waiters),
+        TEST(test_keeper__a_resume_does_not_undo_a_stop_for_a_claim),
+        TEST(test_keeper__a_resume_does_not_undo_a_stop_for_a_borrowers_sleep),
         TEST(test_keeper__a_warning_is_final_only_for_the_keepers_locks),
         TEST(test_keeper__a_command_that_is_ended_for_its_lease_loses_the_lock),
         TEST(test_keeper__mistakes_are_made_known_without_a_session),

@@ -84,6 +84,8 @@ static coord_error begin(struct call *c, struct call_group *g, int64_t deadline_
                     ASYNCS_MAX, g->session != NULL ? "session" : "client");
     if (atomic_load(&g->interrupted) && !c->essential)
         return fail(COORD_ERR_CANCELLED, "the session is interrupted");
+    if (c->obeys_stop && atomic_load(&g->stopped))
+        return fail(COORD_ERR_CANCELLED, "the keeper was stopped or closed");
     return COORD_OK;
 }
 

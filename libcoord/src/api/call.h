@@ -69,6 +69,7 @@ struct call {
     /* For releases and the library's own reads: the limit of calls and
      * coord_session_interrupt do not apply, and `done` may be NULL. */
     bool essential;
+    bool obeys_stop; /* the stop of the session's keeper refuses it, even after a resume */
 
     /* Set by call_begin. */
     struct coord_client *client;

@@ -23,6 +23,7 @@ struct call_group {
     atomic_uint asyncs_count;      /* asynchronous calls whose callback has not begun */
     atomic_uint_fast64_t cancels_count, interrupts_count;
     atomic_bool interrupted;
+    atomic_bool stopped; /* by its keeper; coord_session_resume does not undo that */
     atomic_bool closed;
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,

@@ -47,8 +47,9 @@ static coord_error claim_ask(const struct claim *claim, coord_session *s, coord_
 {
     if (claim->elects) {
         coord_election *election = NULL;
-        coord_error e = coord_campaign_with(s, claim->path, claim->value, claim->length,
-                                            claim->options, COORD_FOREVER, &election);
+        struct call c = {.ret = RETURNS(.election = &election), .obeys_stop = true};
+        coord_error e = call_run(&c, op_campaign(&c, s, claim->path, claim->value, claim->length,
+                                                 claim->options, COORD_FOREVER));
         if (e == COORD_OK)
             *ret_lock = election_into_lock(election);
         return e;
@@ -58,7 +59,9 @@ static coord_error claim_ask(const struct claim *claim, coord_session *s, coord_
                           : ns_max(claim->deadline_ns - now_ns(), 0) / NS_PER_MS + 1;
     coord_lock_options options = *claim->options;
     options.try_deadline_ms = left_ms;
-    return coord_lock_path(s, claim->path, &options, claim->is_try ? 0 : left_ms, ret_lock);
+    struct call c = {.ret = RETURNS(.lock = ret_lock), .obeys_stop = true};
+    return call_run(&c,
+                    op_lock_paths(&c, s, &claim->path, 1, &options, claim->is_try ? 0 : left_ms));
 }
 
 /* The lock takes over the loan of its session. */

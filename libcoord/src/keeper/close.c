@@ -115,7 +115,7 @@ static coord_error close_keeper(struct call *c, coord_keeper *k, int64_t deadlin
     atomic_store(&k->closers_count, 1);
     pthread_cond_broadcast(&k->changed);
     if (atomic_load(&k->loans_count) > 0 && !k->stopped)
-        coord_session_interrupt(current);
+        keeper_stop_session(current);
     coord_client_cancel(k->client, k);
     keeper_close_session(k, k->next);
     k->current = k->next = NULL;

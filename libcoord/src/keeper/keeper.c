@@ -122,7 +122,7 @@ static void hand_out(coord_keeper *k)
     k->next = NULL;
     current->keeper = k;
     if (k->stopped)
-        coord_session_interrupt(current);
+        keeper_stop_session(current);
     set_error(k, COORD_OK, "");
     keeper_callback_begin(k);
     k->start(k->context, current);

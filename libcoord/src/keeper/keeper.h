@@ -64,6 +64,8 @@ void keeper_callback_end(coord_keeper *k);
 
 /* ---- loan.c ---- */
 
+/* Interrupts a session, and refuses its later claims and sleeps for good. `s` may be NULL. */
+void keeper_stop_session(coord_session *s);
 /* Checks that the calling thread may wait for the keeper. */
 coord_error keeper_check(const coord_keeper *k);
 /* Returns COORD_ERR_CANCELLED after a stop or a close, and otherwise leaves the detail alone. */

@@ -21,13 +21,21 @@ int64_t keeper_farewell_ms(const coord_keeper *k)
 
 /* ---- stopping ---- */
 
+/* A call reads the count of interrupts before this flag, so it sees at least one of them. */
+void keeper_stop_session(coord_session *s)
+{
+    if (s != NULL)
+        atomic_store(&s->calls.stopped, true);
+    coord_session_interrupt(s);
+}
+
 /* The first thread that sees a stop carries it out, so no interrupt comes after the
  * coord_session_resume of a thread that was told. The mutex is held. */
 static coord_error refusal(coord_keeper *k)
 {
     if (!k->stopped && atomic_load(&k->stop_wanted)) {
         k->stopped = true;
-        coord_session_interrupt(k->current);
+        keeper_stop_session(k->current);
         pthread_cond_broadcast(&k->changed);
     }
     if (k->closed || atomic_load(&k->client->closing))

@@ -105,6 +105,6 @@ coord_error coord_lock_sleep(const coord_lock *lock, int64_t sleep_ms)
         return fail_null("lock");
     if (sleep_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "sleep_ms: is negative");
-    struct call c = {.lock = unconst(lock)};
+    struct call c = {.lock = unconst(lock), .obeys_stop = true};
     return call_run(&c, begin_sleep(&c, sleep_ms));
 }

@@ -116,6 +116,11 @@ void lock_take_loan(struct coord_lock *lock);
 struct coord_session *lock_give_loan(struct coord_lock *lock);
 /* Marks a lock as lost if it has a loan. `lock` may be NULL. session.mutex is held. */
 void lock_warn(struct coord_lock *lock, int64_t now);
+/* These begin the calls coord_lock_acquire_all and coord_campaign_with (recipes/). */
+coord_error op_lock_paths(struct call *c, coord_session *session, const char *const *paths,
+                          size_t count, const coord_lock_options *options, int64_t timeout_ms);
+coord_error op_campaign(struct call *c, coord_session *session, const char *path, const void *value,
+                        size_t length, const coord_lock_options *options, int64_t timeout_ms);
 /* Frees an election and returns its lock, whose release resigns (recipes/election.c). */
 struct coord_lock *election_into_lock(struct coord_election *election);
 /* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */

@@ -29,9 +29,8 @@ static coord_error elected(struct call *c, coord_error e)
     return COORD_OK;
 }
 
-static coord_error campaign(struct call *c, coord_session *session, const char *path,
-                            const void *value, size_t length, const coord_lock_options *options,
-                            int64_t timeout_ms)
+coord_error op_campaign(struct call *c, coord_session *session, const char *path, const void *value,
+                        size_t length, const coord_lock_options *options, int64_t timeout_ms)
 {
     options = lock_options_or_default(options);
     coord_error e = lock_options_check(options);
@@ -62,7 +61,7 @@ coord_error coord_campaign(coord_session *session, const char *path, const void 
     if (ret_election == NULL)
         return fail_null("ret_election");
     struct call c = {.ret = RETURNS(.election = ret_election)};
-    return call_run(&c, campaign(&c, session, path, value, length, NULL, timeout_ms));
+    return call_run(&c, op_campaign(&c, session, path, value, length, NULL, timeout_ms));
 }
 
 coord_error coord_campaign_async(coord_session *session, const char *path, const void *value,
@@ -70,7 +69,7 @@ coord_error coord_campaign_async(coord_session *session, const char *path, const
                                  void *context)
 {
     struct call *c = call_new(done, context);
-    return call_run(c, campaign(c, session, path, value, length, NULL, timeout_ms));
+    return call_run(c, op_campaign(c, session, path, value, length, NULL, timeout_ms));
 }
 
 coord_error coord_campaign_with(coord_session *session, const char *path, const void *value,
@@ -80,7 +79,7 @@ coord_error coord_campaign_with(coord_session *session, const char *path, const 
     if (ret_election == NULL)
         return fail_null("ret_election");
     struct call c = {.ret = RETURNS(.election = ret_election)};
-    return call_run(&c, campaign(&c, session, path, value, length, options, timeout_ms));
+    return call_run(&c, op_campaign(&c, session, path, value, length, options, timeout_ms));
 }
 
 coord_error coord_campaign_with_async(coord_session *session, const char *path, const void *value,
@@ -88,7 +87,7 @@ coord_error coord_campaign_with_async(coord_session *session, const char *path, 
                                       int64_t timeout_ms, coord_done_callback *done, void *context)
 {
     struct call *c = call_new(done, context);
-    return call_run(c, campaign(c, session, path, value, length, options, timeout_ms));
+    return call_run(c, op_campaign(c, session, path, value, length, options, timeout_ms));
 }
 
 static coord_error resign(struct call *c, coord_election *election, int64_t deadline_ms)

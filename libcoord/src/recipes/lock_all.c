@@ -80,8 +80,8 @@ static coord_error granted(struct call *c, coord_error e)
     return all->held_count < all->count ? acquire_next(c) : COORD_OK;
 }
 
-static coord_error acquire_all(struct call *c, coord_session *session, const char *const *paths,
-                               size_t count, const coord_lock_options *options, int64_t timeout_ms)
+coord_error op_lock_paths(struct call *c, coord_session *session, const char *const *paths,
+                          size_t count, const coord_lock_options *options, int64_t timeout_ms)
 {
     struct lock_wish wish;
     coord_error e = by_path_begin(c, session, options, timeout_ms, &wish);
@@ -113,7 +113,7 @@ coord_error coord_lock_acquire_all(coord_session *session, const char *const *pa
     if (ret_lock == NULL)
         return fail_null("ret_lock");
     struct call c = {.ret = RETURNS(.lock = ret_lock)};
-    return call_run(&c, acquire_all(&c, session, paths, count, options, timeout_ms));
+    return call_run(&c, op_lock_paths(&c, session, paths, count, options, timeout_ms));
 }
 
 coord_error coord_lock_acquire_all_async(coord_session *session, const char *const *paths,
@@ -122,7 +122,7 @@ coord_error coord_lock_acquire_all_async(coord_session *session, const char *con
                                          void *context)
 {
     struct call *c = call_new(done, context);
-    return call_run(c, acquire_all(c, session, paths, count, options, timeout_ms));
+    return call_run(c, op_lock_paths(c, session, paths, count, options, timeout_ms));
 }
 
 coord_error coord_lock_path(coord_session *session, const char *path,
