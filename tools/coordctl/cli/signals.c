@@ -132,6 +132,15 @@ int signals_wait(int64_t timeout_ms)
     return 0;
 }
 
+bool signals_end_within(int64_t ms)
+{
+    int64_t end_ms = signals_now_ms() + ms;
+    for (int64_t left_ms = ms; left_ms > 0; left_ms = end_ms - signals_now_ms())
+        if (signals_is_end(signals_wait(left_ms)))
+            return true;
+    return false;
+}
+
 void signals_wake_through(int fd)
 {
     wake_fd = fd;

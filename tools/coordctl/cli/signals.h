@@ -31,6 +31,8 @@ void signals_end_no_more(void);
 /* While no command runs. Returns INT, TERM or HUP, or 0 after a wake-up or timeout_ms (-1: no
  * timeout). Other signals have their default action, and exited children are reaped. */
 int signals_wait(int64_t timeout_ms);
+/* Waits like signals_wait, but through all wake-ups. Returns whether INT, TERM or HUP has come. */
+bool signals_end_within(int64_t ms);
 /* While a command runs. Returns a signal to forward, or 0, also when a child has exited. */
 int signals_wait_to_forward(int64_t timeout_ms);
 

@@ -182,7 +182,7 @@ void once_record(struct once *o, const struct cell *cell, const coord_lock *lock
     do {
         try_to_record(o, cell, lock, has_succeeded);
     } while (has_succeeded && !o->has_deadline && is_temporary(o->error) &&
-             !atomic_load(&cell->session_lost) && !signals_is_end(signals_wait(RECORD_PAUSE_MS)));
+             !atomic_load(&cell->session_lost) && !signals_end_within(RECORD_PAUSE_MS));
 }
 
 static void say_how_to_repeat(const struct once *o, const char *path, int64_t tick_ms)
