@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// A standing call is a campaign or a watch. It has no end of its own, so Close ends it.
+// A standing call is a campaign, a watch, or the retries of a job's record. It
+// may last for a whole outage or longer, so Close ends it.
 type standing struct {
 	cancel   func()
 	isClosed atomic.Bool
@@ -29,19 +30,27 @@ func (c *Cell) Close() {
 	c.transport.CloseIdleConnections()
 }
 
-// untilClose runs call with a context that also ends at Close.
-func (c *Cell) untilClose(ctx context.Context, path string, call func(context.Context) error) error {
+// beginStanding returns a context that also ends at Close. The caller must call endStanding.
+func (c *Cell) beginStanding(ctx context.Context) (context.Context, *standing) {
 	inner, cancel := context.WithCancel(ctx)
 	s := &standing{cancel: cancel}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.standing[s] = struct{}{}
-	c.mu.Unlock()
-	defer func() {
-		cancel()
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.standing, s)
-	}()
+	return inner, s
+}
+
+func (c *Cell) endStanding(s *standing) {
+	s.cancel()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.standing, s)
+}
+
+// untilClose runs call with a context that also ends at Close.
+func (c *Cell) untilClose(ctx context.Context, path string, call func(context.Context) error) error {
+	inner, s := c.beginStanding(ctx)
+	defer c.endStanding(s)
 	err := call(inner)
 	if s.isClosed.Load() && ctx.Err() == nil && errors.Is(err, context.Canceled) {
 		return &Error{Path: path, Code: ErrClosed, Text: "the client was closed"}

@@ -47,6 +47,8 @@ func (c *Cell) once(ctx context.Context, path, name string, ms int64, work func(
 	if wrong != nil {
 		return false, wrong.about(path)
 	}
+	caller, s := c.beginStanding(ctx)
+	defer c.endStanding(s)
 	cl, err := c.acquire(ctx, t, newRetrier())
 	if errors.Is(err, ErrLockHeld) {
 		return false, nil
@@ -54,7 +56,6 @@ func (c *Cell) once(ctx context.Context, path, name string, ms int64, work func(
 	if err != nil {
 		return false, err
 	}
-	caller := ctx
 	settled := false // the tick is skipped or recorded, so a later loss does not matter
 	_, err = cl.hold(ctx, func(ctx context.Context, g Grant) error {
 		tick, err := j.check(ctx, g, name, ms)
