@@ -19,7 +19,7 @@ const SWEEP_PAUSE = FIRST_RENEWAL / 2;
 
 /** @type {import("node:worker_threads").MessagePort} */
 const port = workerData.port;
-const board = new Board(workerData.memory);
+const board = workerData.memory ? new Board(workerData.memory) : undefined;
 /** @type {NodeJS.Timeout | undefined} */
 let nextSweep;
 /** @type {Map<string, { timer: NodeJS.Timeout, ending?: AbortController }>} */
@@ -64,7 +64,7 @@ function drop(id) {
 }
 
 function sweep() {
-  nextSweep = board.sweep(take) ? setTimeout(sweep, SWEEP_PAUSE) : undefined;
+  nextSweep = board?.sweep(take) ? setTimeout(sweep, SWEEP_PAUSE) : undefined;
 }
 
 // An empty message asks for a sweep.

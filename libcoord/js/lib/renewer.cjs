@@ -19,7 +19,7 @@ const { now } = require("./lease.cjs");
 const grants = new Map();
 /** @type {import("node:worker_threads").MessagePort | undefined} */
 let port;
-/** @type {Board} */
+/** @type {Board | undefined} */
 let board;
 /** @type {CoordError | undefined} */
 let broken;
@@ -35,9 +35,9 @@ function prepare() {
   if (broken) throw broken;
   if (port) return;
   const { port1, port2 } = new MessageChannel();
-  board = new Board();
+  if (typeof SharedArrayBuffer === "function") board = new Board(); // an option of V8 removes it
   const worker = new Worker(join(__dirname, "renewer-thread.cjs"), {
-    workerData: { port: port2, memory: board.memory },
+    workerData: { port: port2, memory: board?.memory },
     transferList: [port2],
     execArgv: [], // a thread refuses some of the program's, such as --input-type
   });
@@ -64,17 +64,17 @@ function catchUp() {
 function start(knowledge, claim, lease, report) {
   prepare();
   const offer = JSON.stringify({ knowledge, claim, since: Math.floor(now().monotonic) });
-  const slot = board.offer(offer);
+  const slot = board?.offer(offer);
   grants.set(claim.id, { lease, report, slot });
   if (slot === undefined) port?.postMessage({ offer });
-  else if (board.needsSweep()) port?.postMessage({});
+  else if (board?.needsSweep()) port?.postMessage({});
 }
 
 /** @param {string} id */
 function stop(id) {
   const slot = grants.get(id)?.slot;
   grants.delete(id);
-  if (slot === undefined || !board.withdraw(slot)) port?.postMessage({ stop: id });
+  if (slot === undefined || !board?.withdraw(slot)) port?.postMessage({ stop: id });
 }
 
 module.exports = { catchUp, prepare, start, stop };

@@ -45,12 +45,18 @@ class JavaScript(scenarios.Suite):
             self.force()
             self.assertEqual(call.event("warned")["reason"], "revoked")
 
-    def test_grants_beyond_the_board_are_renewed(self):
-        with cell.Running(["node", "-e", FILLS_THE_BOARD, str(self.language.library), self.path],
+    def renews_many_grants(self, *options):
+        with cell.Running(["node", *options, "-e", FILLS_THE_BOARD, str(self.language.library), self.path],
                           env=os.environ | {"COORD_GATEWAY": self.g.url}) as holders:
             self.assertEqual(holders.line(seconds=30), "held")
             self.force()
             self.assertEqual(holders.line(1, seconds=30), "revoked")
+
+    def test_grants_beyond_the_board_are_renewed(self):
+        self.renews_many_grants()
+
+    def test_grants_are_renewed_without_shared_memory(self):
+        self.renews_many_grants("--enable-sharedarraybuffer-per-context")
 
     def test_a_signal_that_is_first_read_after_the_release_is_aborted(self):
         self.assertEqual(clients.succeed("node", "-e", ASKS_LATE, self.language.library, COORD_GATEWAY=self.g.url),
