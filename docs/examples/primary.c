@@ -17,9 +17,9 @@ static void step_down(void)
 {
     if (election == NULL)
         return;
+    puts("standby"); /* stop the work first, because the successor starts at the resignation */
     coord_resign_async(election, 5000, NULL, NULL);
     election = NULL;
-    puts("standby");
 }
 
 static void on_done(void *context, const coord_result *result)
