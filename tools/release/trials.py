@@ -198,6 +198,7 @@ def site(release: Release, folder: pathlib.Path) -> None:
                        ("api/js/classes/index.Cell.html", "withLock")):
         if name not in (folder / page).read_text("utf-8"):
             raise Refused(f"the site's page {page} does not describe {name}")
-    example = re.findall(r'(?s)<code class="language-python">(.*?)</code>', (folder / "docs/use/python.html").read_text("utf-8"))[0]
+    block = re.findall(r'(?s)<div class="highlight">(.*?)</div>', (folder / "docs/use/python.html").read_text("utf-8"))[0]
+    example = re.sub(r"<[^>]*>", "", block)
     with _cell(folder, _venv(release)) as clients:
         _expect(GRANTED, folder, _venv(release) / "python", "-c", html.unescape(example), **clients)
