@@ -62,6 +62,10 @@ class LostFolder(hosts.Hosts):
             self.sh(f"coordctl --tls-dir {refused} --deadline 2s ls /", "(exit 69)")
 
         self.follow("Trust both CAs")
+        self.sh(  # Each server rereads its files once a second.
+            "for server in $(echo ${COORD_ENDPOINTS:?} | tr , ' '); do"
+            " until coordctl --endpoints $server ls / 2>&1; do sleep 0.2; done; done"
+        )
         self.sh("for folder in alice bob old; do cp both.pem $folder/ca.pem; done")
         self.follow("Change the certificates")
         restart(refused="bob")

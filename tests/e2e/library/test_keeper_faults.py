@@ -150,9 +150,9 @@ class Cells(Users):
         self.recover_in(cell.Cell(1, program=release.V0_9.coordd))
 
     def test_a_lasting_refusal_is_made_known(self):
-        self.cell = self.enterContext(secure.Secured())
+        self.cell = own = self.enterContext(secure.Secured())
         self.cell.ok("acl", "set", "/", "known=read")
-        expired = self.cell.certs.custom("old", "DNS:old", days=(-9, -2))
+        expired = own.certs.custom("old", "DNS:old", days=(-9, -2))
         refused = {
             'unknown cell "misspelt"': self.start("lead", COORD_CELL="misspelt"),
             "certificate": self.start("serve", COORD_TLS=str(expired)),
@@ -160,7 +160,7 @@ class Cells(Users):
         for words, user in refused.items():
             cell.until(lambda: words in user.complained(), 30, words)
             self.stop(user)
-        reader = self.start("lead", COORD_TLS=str(self.cell.certs.user("reader")))
+        reader = self.start("lead", COORD_TLS=str(own.certs.user("reader")))
         self.assertEqual(reader.wait(), 1)
         self.assertIn("reader has read, this needs write", reader.complained())
 
