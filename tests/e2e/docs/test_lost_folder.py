@@ -19,6 +19,9 @@ class LostFolder(hosts.Hosts):
     def files(self):
         return {path: path.is_file() and path.read_bytes() for path in self.folder.rglob("*")}
 
+    def admits_the_operator(self, server):
+        return cell.run([cell.COORDCTL, "--endpoints", server, "ls", "/"], **self._options()).returncode == 0
+
     def test_a_roll_out_without_the_cells_folder_changes_nothing(self):
         self.sh(f"coordctl setup prod {HOSTS} && ./roll-out {HOSTS} && mv prod away")
         for mistake, said, code in (
@@ -62,10 +65,8 @@ class LostFolder(hosts.Hosts):
             self.sh(f"coordctl --tls-dir {refused} --deadline 2s ls /", "(exit 69)")
 
         self.follow("Trust both CAs")
-        self.sh(  # Each server rereads its files once a second.
-            "for server in $(echo ${COORD_ENDPOINTS:?} | tr , ' '); do"
-            " until coordctl --endpoints $server ls / 2>&1; do sleep 0.2; done; done"
-        )
+        for server in self.endpoints.split(","):  # Each server rereads its files once a second.
+            cell.until(lambda: self.admits_the_operator(server), 30, f"{server} trusts the new CA")
         self.sh("for folder in alice bob old; do cp both.pem $folder/ca.pem; done")
         self.follow("Change the certificates")
         restart(refused="bob")
