@@ -32,7 +32,8 @@ def sockets(running):
 
 def carriers(own):
     """Each member has a link to each other one, so the rest of their connections are carriers."""
-    lines = cell.run(["ss", "--tcp", "--no-header", "--processes", "state", "established", "dst", fleets.HOST]).stdout.splitlines()
+    lines = cell.run(["ss", "--tcp", "--numeric", "--no-header", "--processes", "state", "established",
+                      "dst", fleets.HOST]).stdout.splitlines()
     count = len(own.servers)
     ports = tuple(f":{server.port}" for server in own.servers)
     return sum('"coordd"' in line and line.split()[3].endswith(ports) for line in lines) - count * (count - 1) // 2
