@@ -125,7 +125,7 @@ class Declarations(unittest.TestCase):
 
     def compare(self, read, *releases):
         for old in releases:
-            old.build()
+            old.fetch_sources()
             with self.subTest(old.version):
                 self.assert_kept(read(pathlib.Path(old.tree)), read(pathlib.Path(cell.ROOT)))
 

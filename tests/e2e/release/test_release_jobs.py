@@ -20,7 +20,7 @@ class Records(Scene):
     OLD = release.V0_8
 
     def setUp(self):
-        self.OLD.build()
+        self.OLD.build("coordctl", "libcoord/python/all")
         super().setUp()
         self.tick = datetime.now(UTC).replace(second=0, microsecond=0)
         self.daily = f"--once-at={self.tick.minute} {self.tick.hour} * * *"

@@ -331,16 +331,19 @@ class InterfacesOf05(InterfacesOf03):
     COUNTS = {"functions": 196, "commands": 69, "options": 59, "exit codes": 20}
 
 
+@cell.full_only  # all that 0.6 to 0.8 declared is also in 0.9
 class InterfacesOf06(InterfacesOf03):
     OLD = release.V0_6
     COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
 
 
+@cell.full_only
 class InterfacesOf07(InterfacesOf03):
     OLD = release.V0_7
     COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
 
 
+@cell.full_only
 class InterfacesOf08(InterfacesOf03):
     OLD = release.V0_8
     COUNTS = {"functions": 203, "commands": 70, "options": 61, "exit codes": 20}

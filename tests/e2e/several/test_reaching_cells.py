@@ -124,7 +124,7 @@ class Reaching(unittest.TestCase):
         self.assertFalse(has_entry("red") or has_entry("green"))
 
     def test_old_clients_reach_the_first_cell_and_old_servers_only_their_own(self):
-        for old in release.ALL:
+        for old in release.SERVED:
             old.build()
             self.assertEqual(self.ok("get", "/who", program=old.coordctl), "red\n")
             with cell.Cell(1, name="old", program=old.coordd) as own:

@@ -4,6 +4,8 @@ build/releases.
 
     tests/e2e/support/release.py [VERSION...]    builds them, if they are not there; says where they are
 
+Without a version, it builds the releases whose servers the tests run.
+
 Data that they stored is in tests/e2e/release, for clones whose history does not reach back."""
 
 import contextlib
@@ -57,6 +59,7 @@ class Release:
         self.bin = os.path.join(self.tree, "build/release/bin")
         self.coordd = os.path.join(self.bin, "coordd")
         self.coordctl = os.path.join(self.bin, "coordctl")
+        self._fetched = os.path.join(self.tree, "fetched")  # there once all sources are
         self._built = os.path.join(self.tree, "built")  # there once all of it is
 
     def missing(self) -> str:
@@ -86,12 +89,12 @@ class Release:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
 
-    def build(self) -> None:
-        """Makes what is not there. Skips the calling test if that is impossible."""
+    def fetch_sources(self) -> None:
+        """Fills `tree` from the history. Skips the calling test if that is impossible."""
         if self.missing():
             raise unittest.SkipTest(self.missing())
         with self._alone():
-            if os.path.exists(self._built):
+            if os.path.exists(self._fetched) or os.path.exists(self._built):
                 return
             tree = os.path.realpath(self.tree)
             shutil.rmtree(tree, ignore_errors=True)
@@ -102,16 +105,27 @@ class Release:
                     raise RuntimeError(f"git archive {self.commit} failed")
             _run("tar", "-xf", archive, "-C", tree)
             os.unlink(archive)
+            pathlib.Path(self._fetched).touch()
+
+    def build(self, *targets: str) -> None:
+        """Builds those targets, or else everything. Skips the calling test if that is impossible."""
+        self.fetch_sources()
+        with self._alone():
+            if os.path.exists(self._built):
+                return
+            tree = os.path.realpath(self.tree)
             # With ccache a file that has not changed since then costs nothing: what it is called
             # from the top of its tree is what counts.
             own = {**os.environ, "CCACHE_BASEDIR": tree, "CCACHE_NOHASHDIR": "1"}
             # The tests need its behaviour, not its speed: no optimisation builds much faster. And only
             # on Debian 12 can it carry gRPC.
-            _run("cmake", "--preset", "release", "-DCOORD_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Plain",
-                 "-DCMAKE_C_FLAGS=-w", "-DCOORD_CARRY_GRPC=OFF", cwd=tree, env=own)
-            _run("cmake", "--build", "--preset", "release", cwd=tree, env=own)
-            with open(self._built, "w", encoding="ascii") as file:
-                print(self.commit, file=file)
+            if not os.path.exists(os.path.join(tree, "build/release/build.ninja")):
+                _run("cmake", "--preset", "release", "-DCOORD_TESTS=OFF", "-DCMAKE_BUILD_TYPE=Plain",
+                     "-DCMAKE_C_FLAGS=-w", "-DCOORD_CARRY_GRPC=OFF", cwd=tree, env=own)
+            _run("cmake", "--build", "--preset", "release", "--target", *targets or ("all",), cwd=tree, env=own)
+            if not targets:
+                with open(self._built, "w", encoding="ascii") as file:
+                    print(self.commit, file=file)
 
     def optimised(self, *targets: str) -> str:
         """A build folder with those targets as they were shipped, for benchmarks. Call build() first."""
@@ -144,6 +158,9 @@ V0_8 = Release("0.8", formats=(6,))
 V0_9 = Release("0.9", formats=(6,))
 ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9)
 LAST = ALL[-1]
+# Only `tests/run all` runs the servers of every release. The long tier takes each release that added a
+# feature level, and the last one. It builds only single programs of the others.
+SERVED = ALL if os.environ.get("COORD_TEST_FULL") == "1" else (V0_1, V0_2, V0_3, V0_4, V0_5, LAST)
 
 # Tests that need just one old program take the oldest.
 COORDD, COORDCTL = V0_1.coordd, V0_1.coordctl
@@ -154,7 +171,7 @@ def main(versions: list[str]) -> None:
     known = {old.version: old for old in ALL}
     if not known.keys() >= set(versions):
         sys.exit(f"usage: release.py [VERSION...], where a VERSION is one of {', '.join(known)}")
-    for old in (known[version] for version in versions or known):
+    for old in [known[version] for version in versions] or SERVED:
         if old.missing():
             print(f"skipped: release {old.version}:", old.missing())
         else:
