@@ -167,6 +167,7 @@ def deceived(blocks, liars, rules):
 ONE = (DATA, 3, DATA, DATA)
 
 
+@unittest.skipUnless(os.environ.get("COORD_TEST_FULL") == "1", "like the other models, it runs in `tests/run all`")
 class Replacement(unittest.TestCase):
     def test_the_cell_survives_a_liar_that_falls_silent(self):
         self.assertIsNone(stuck(ONE, [4], AMENDED))

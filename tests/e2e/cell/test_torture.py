@@ -37,6 +37,7 @@ class Torture(unittest.TestCase):
         return {name: int(number) for name, number in
                 re.findall(r"^  ([a-z -]+?) +(\d+)$", done.stdout, re.M)}
 
+    @cell.full_only
     def test_a_short_run_in_namespaces_finds_nothing_wrong(self):
         facts = self.check(cell.sized("0.1", "0.4"))
         for name in ("kills of the leader", "cuts", "stops", "full disks", "expiries of sessions",

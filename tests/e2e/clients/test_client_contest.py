@@ -182,7 +182,8 @@ class Crowd(unittest.TestCase):
     def test_goroutines_with_short_deadlines_leave_nothing_behind(self):
         with cell.Cell(1) as own, gateways.Gateway(own) as g:
             seconds = length_s(8, 60)
-            print(clients.succeed("go", "test", "-race", "-vet=off", "-v", "-count=1", f"-timeout={seconds + 300}s", ".",
+            # The race detector needs a build of its own of Go's standard library, which takes a minute.
+            print(clients.succeed("go", "test", f"-race={cell.FULL}", "-vet=off", "-v", "-count=1", f"-timeout={seconds + 300}s", ".",
                                   f"-length={seconds}s", cwd=HERE / "go", seconds=seconds + 150, COORD_GATEWAY=g.url))
             cell.until(lambda: len(own.json("session", "ls")["sessions"]) <= 2, 10, "only the gateway and coordctl have sessions")
             self.assertIsNone(own.lock("/crowd"))
