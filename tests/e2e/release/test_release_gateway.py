@@ -15,7 +15,7 @@ class StateFileOf07(unittest.TestCase):
     OLD = release.V0_7
 
     def test_every_kind_of_claim_keeps_its_id_and_token(self):
-        self.OLD.build("coordctl")
+        self.OLD.build("coordctl", "coord-gateway")
         own = self.enterContext(cell.Cell(1))
         gateway = gateways.Resuming(own)
         with mock.patch.object(cell, "COORDCTL", self.OLD.coordctl):
