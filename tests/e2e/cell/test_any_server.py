@@ -89,7 +89,7 @@ class AnyServer(unittest.TestCase):
         with opener.open(self.begin("console").line() + "api/pulse") as pulse:
             for said in pulse.read().decode(), self.begin("top", "--json").line():
                 self.assertEqual(said.count('"follower"'), 2, said)
-        self.ok("step-down", "--to", str(self.other.id))
+        self.cell.move_leader(self.other.id, self.env)
         self.assertIs(self.cell.leader(), self.other)
 
     def test_cell_ls_finds_all_servers_after_a_slow_first_answer(self):

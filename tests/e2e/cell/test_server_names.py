@@ -90,7 +90,7 @@ class Names(unittest.TestCase):
         with c:
             gamma = c.server(3)
             if c.leading() is not gamma:
-                c.ok("step-down", "--to", "3")
+                c.move_leader(3)
             gamma.pause()
             self.hosts.write_text(HOSTS + "127.0.0.23 gamma\n")
             c.power_off(gamma)

@@ -118,8 +118,9 @@ class Doctor(unittest.TestCase):
             found = self.finds("cpu", leader.id, "--strict")
             self.assertTrue(found["remark"])
             self.assertGreater(metrics.scrape(leader)["coord_cpu_wait_seconds_sum"], 0.2)
-            self.cell.ok(*found["remedy"].split()[1:])
-            self.assertEqual(str(self.cell.leader().id), found["remedy"].split()[-1])
+            to = int(found["remedy"].removeprefix("coordctl step-down --to "))
+            self.cell.move_leader(to)
+            self.assertEqual(self.cell.leader().id, to)
             self.assertIn("raise its CPU limit", self.finds("cpu", leader.id, "--strict")["remedy"])
         self.is_healthy()
 

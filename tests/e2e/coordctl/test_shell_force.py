@@ -271,8 +271,7 @@ class Taking(WithCell):
             self.assertNotEqual(moved["leader"], before)
             self.assertEqual(self.cell.leader().id, moved["leader"])
             to = next(s.id for s in self.cell.servers if s.id != moved["leader"])
-            self.assertRegex(self.cell.ok("step-down", "--to", str(to)),
-                             rf"^leader  {to}, before {moved['leader']}\n$")
+            self.assertRegex(self.cell.move_leader(to), rf"^leader  {to}, before (?!{to})\d\n$")
             self.assertEqual(self.cell.leader().id, to)
             self.cell.ok("step-down", "--to", str(to))  # as it is
             self.assertEqual(len(self.cell.lock("/force/kept")["holders"]), 1)

@@ -373,7 +373,7 @@ class CutOff(Case):
                           "--backup-dir", self.folder / "own", "--backup-every", "1s")
         others = self.cell.servers[1].address + "," + self.cell.servers[2].address
         self.cell.wait_ready()
-        self.cell.ok("step-down", "--to", "2")
+        self.cell.move_leader(2)
         sequencer = self.cell.ok("lock", "--keep", "1h", "/ready").strip()
         self.cell.wait_agree()
         cell.until(lambda: list(self.folder.glob("own/*.backup")), 20, "a scheduled backup")

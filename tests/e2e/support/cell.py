@@ -351,6 +351,14 @@ class Cell:
             return leading[0] if len(leading) == 1 else None
         return self.server(until(look, seconds, "there is one leader"))
 
+    def move_leader(self, to: int, env: dict[str, str] | None = None) -> str:
+        """Runs `step-down --to` until that member leads, and returns the output. On a busy machine, another member can win the election."""
+        def attempt() -> str:
+            done = run([COORDCTL, "--deadline", "30s", "step-down", "--to", str(to)], env=env or self.environment())
+            assert done.returncode == 0 or "did not move as requested" in done.stderr, done.stderr
+            return str(done.stdout) if done.returncode == 0 else ""
+        return str(until(attempt, 30, f"member {to} leads"))
+
     def server(self, number):
         return next(s for s in self.servers if s.id == number)
 
