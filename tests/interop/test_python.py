@@ -241,6 +241,7 @@ class Python(InteropCase):
         self.cell.ok("rm", "/w")
         expect("DELETED")
         mine.unwatch(watch)
+        mine.read(stat=coord.GetStat(path="/")).ok()  # unwatch has no answer, and the next one shows that it has arrived
         self.cell.ok("put", "/w", "three")
         # Had it been told, then before the answer that shows it.
         mine.read(stat=coord.GetStat(path="/w")).ok()
