@@ -24,6 +24,7 @@ from support.secure import REQUIRE, Certs
 ISOLATED = ["unshare", "-rnm", "sh", "-c",
             'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
 CLONE_NEWNET = 0x40000000
+CLIENTS_AT_ONCE = 6  # on a busy machine, the start of many more keeps the proxy from answering before their deadlines
 
 
 def in_background(function, *arguments):
@@ -119,7 +120,7 @@ class ClientNetwork(unittest.TestCase):
                   "cannot be reached from here")
         # Some of these deadlines pass in the middle of an attempt, which must not replace the reason.
         commands = [["--deadline", f"{4000 + 37 * i}ms", *command] for i in range(15) for command in (["get", "/ready"], ["step-down"])]
-        with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+        with concurrent.futures.ThreadPoolExecutor(CLIENTS_AT_ONCE) as pool:
             ended = list(pool.map(lambda command: ctl(*command), commands))
         for done in ended:
             self.assertEqual(done.returncode, 69)
