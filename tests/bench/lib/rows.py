@@ -111,15 +111,12 @@ COMPARISON = Table("comparison", [
     Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, 1.8, 15),
     _main(*_WATCHES, 0.95, 35),
     Row("election, 10 candidates, leader resigns, p50", "election", P50, 0.85),
-    Row("election, leader closes its session, p50", "election-close", P50, 0.9),
     Row("lock holder killed, until the next holds it, shortest lease", "holder-killed", P50, 1, 22),
     Row("... with a witness", "holder-killed", P50, 0.03, 0, variant="holder-witnessed"),
     _main(*_KILL, 0.07, 170, 12),
     Row(_TUNED, FAILOVER, P50, 0.15, 15, 6, against=(TUNED,), beside=""),
     Row("idle leader's process killed, until a write returns", "failover-idle", P50, 0, 55, 5, beside=""),
     *_silent("a write returns", P50, 550000),
-    *_silent("a waiter has its lock", "waiter_p50_us", 700000),
-    *_silent("a watcher has its event", "watcher_p50_us", 700000),
     _main("CPU time of five idle servers, of one core", IDLE, CPU, 1.5, 45, 6),
     Row(_ALL_TUNED, IDLE, CPU, 1, 80, 6, against=(TUNED, ZOOKEEPER_TUNED), beside=""),
     Row("CPU time with 2,000 idle sessions on 2,000 connections", "sessions-cpu", CPU, 4.5, 60, 1),
@@ -136,9 +133,16 @@ USES = Table("uses", [
     Row("a new value reaches 1,000 watchers on 1,000 connections, p50", "watch-value", P50, 0.45, 28),
     Row("`coordctl get`, 10 ms each way, against etcdctl", "command-get", P50, 1, 6, 3, against=(ETCD,)),
     Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
+    *_steady(3000, 1, 600, 3),
+])
+
+# These vary a row of the two tables above. The manual leaves them to the benchmarks' README.
+VARIANTS = Table("variants", [
+    Row("election, leader closes its session, p50", "election-close", P50, 0.9),
+    *_silent("a waiter has its lock", "waiter_p50_us", 700000),
+    *_silent("a watcher has its event", "watcher_p50_us", 700000),
     Row("10 writes a second over 200,000 nodes, for a minute: bytes that reach the disk per write, on all servers",
         "write-steady-10", DISK, 0, 250, 1, beside=""),
-    *_steady(3000, 1, 600, 3),
     *_steady(10000, 0, 188),
 ])
 
