@@ -5,7 +5,7 @@ import contextlib
 import os
 import shutil
 
-from support import byzantine, cell, manual
+from support import byzantine, cell, manual, secure
 
 
 class Page(manual.Page):
@@ -44,14 +44,54 @@ class Page(manual.Page):
             return run(step)
         self._run = start_the_others_too
         self.follow("On five machines")
+        self.follow("Checking your key")
         self.use(self.folder / "certs/alice")
         self.follow("Who lies")
-        self.names["EPOCH"] = "$(date +%s)"
-        self.follow("Backup and restore")
         new = own.machine()
         self.names.update({"f:7400": new.address, "f /var/lib/coord": new.directory})
         self.follow("Replacing a machine")
         self.follow("Two or more machines are lost")
+
+    def test_no_step_takes_a_key_or_a_list_from_the_ca(self):
+        sent = secure.Certs(str(self.folder), "byzantine").dir
+        (self.folder / "certs").symlink_to(sent)
+        for folder in sent.glob("member-*"):
+            for name in "admitted.txt", "request.pem":
+                (folder / name).write_text("of the CA")
+        steps = [step for each in manual.steps_by_heading(self.PAGE).values() for step in each]
+        copies = [step for step in steps if step.machine and step.command.startswith("cp ") and "./certs" in step.command]
+        for number, step in enumerate(copies):
+            (target := self.folder / f"tls-{number}").mkdir()
+            self._script(f"{step.command.rpartition(' ')[0]} {target}")
+            self.assertEqual(sorted(os.listdir(target)), ["ca.pem", "cert.pem", "members.pem"], step.command)
+        self.assertEqual(len(copies), 3)
+
+    def test_the_check_finds_a_key_of_the_ca(self):
+        self.names["a /var/lib/coord"] = str(self.folder)
+        self._script("coordctl cert request tls; cp tls/request.pem request-1.pem; coordctl cert request ca; cp ca/* tls")
+        with self.assertRaisesRegex(AssertionError, "differ"):
+            self.follow("Checking your key")
+
+    def test_a_removed_user_is_still_refused_after_a_restore(self):
+        own = self.scene(byzantine.Byzantine())
+        (self.folder / "certs").symlink_to(own.certs.dir)
+        self.use(own.tls)
+        own.admit(own.ok("cert", "pin", own.tls), 1)
+        self.names.update({"EPOCH": "$(date +%s)", "local,": f"{own.name},"})
+        self.follow("Backup and restore")
+        own.kill_all()
+        first = own.server(1)
+        shutil.rmtree(first.directory)
+        shutil.move(self.folder / "restored", first.directory)
+        own.launch(first)
+        first.wait_started()
+
+        def is_refused(folder):
+            done = own.ctl("--tls-dir", str(folder), "--endpoints", first.address, "--deadline", "2s", "status")
+            return "is not admitted" in done.stderr
+        bob = own.certs.user("bob")
+        cell.until(lambda: is_refused(bob), 30, "bob is refused")
+        self.assertFalse(is_refused(own.tls))
 
     def test_users_are_admitted_and_removed_beside_a_holder(self):
         own = self.scene(byzantine.Byzantine())
