@@ -125,6 +125,170 @@ static void test_keeper__a_leader_resigns_only_after_its_work(void)
     (void)coord_keeper_close(keeper, MS);
 }
 
+/* ---- work that returns the error of its call ---- */
+
+struct failing {
+    coord_error (*first)(coord_lock *lock); /* the work of the first term */
+    int terms_count;
+};
+
+static coord_error fail_once(void *context, coord_lock *lock)
+{
+    struct failing *work = context;
+    return ++work->terms_count == 1 ? work->first(lock) : COORD_OK;
+}
+
+/* Returns the result of coord_lead, which is COORD_OK if it has campaigned again. */
+static coord_error lead_after(coord_error (*first)(coord_lock *lock), uint32_t ttl_ms)
+{
+    struct failing work = {.first = first};
+    connect_with(ttl_ms);
+    coord_error e = coord_lead(keeper, "/failing", "a", 1, NULL, fail_once, &work);
+    CU_ASSERT_EQUAL(work.terms_count, e == COORD_OK ? 2 : 1);
+    (void)coord_keeper_close(keeper, MS);
+    return e;
+}
+
+static coord_error write_fenced(coord_lock *lock, int64_t deadline_ms)
+{
+    coord_write_options fenced = COORD_WRITE_OPTIONS_INIT;
+    fenced.flags = COORD_CREATE;
+    fenced.if_sequencer = coord_lock_sequencer(lock);
+    return coord_set(coord_lock_session(lock), "/checkpoint", "1", 1, &fenced, deadline_ms, NULL);
+}
+
+/* The outage is over when the work returns, and the lease was never in doubt. */
+static coord_error call_in_outage(coord_lock *lock, bool writes)
+{
+    coord_stat stat;
+    cell_signal_all(&cell, SIGSTOP);
+    coord_error e = writes ? write_fenced(lock, 1500)
+                           : coord_stat_get(coord_lock_session(lock), "/", 1500, &stat);
+    cell_signal_all(&cell, SIGCONT);
+    CU_ASSERT_EQUAL(e, writes ? COORD_ERR_MAYBE_APPLIED : COORD_ERR_TIMEOUT);
+    OK(coord_stat_get(coord_lock_session(lock), "/", MS, &stat));
+    CU_ASSERT(!coord_lock_lost(lock));
+    return e;
+}
+
+static coord_error write_in_outage(coord_lock *lock)
+{
+    return call_in_outage(lock, true);
+}
+
+static coord_error read_in_outage(coord_lock *lock)
+{
+    return call_in_outage(lock, false);
+}
+
+static coord_error write_when_killed(coord_lock *lock)
+{
+    coord_error e = COORD_OK;
+    OK(coord_session_kill_async(rival, coord_session_id(coord_lock_session(lock)), MS, future_done,
+                                &f));
+    while (e == COORD_OK)
+        e = write_fenced(lock, MS);
+    return e;
+}
+
+/* The deadline is too short for the session to notice the outage. */
+static coord_error write_briefly_in_outage(coord_lock *lock)
+{
+    cell_signal_all(&cell, SIGSTOP);
+    return write_fenced(lock, 50);
+}
+
+static void end_outage_at_loss(void *context, coord_error error, const char *detail)
+{
+    (void)context, (void)error, (void)detail;
+    cell_signal_all(&cell, SIGCONT);
+}
+
+static void test_keeper__a_failure_by_an_outage_or_a_killed_session_is_a_loss(void)
+{
+    OK(lead_after(write_in_outage, LONG_TTL_MS));
+    OK(lead_after(read_in_outage, LONG_TTL_MS));
+    OK(lead_after(write_when_killed, SHORT_TTL_MS));
+    OK(future_wait(&f, COORD_OK));
+
+    struct failing work = {.first = write_briefly_in_outage};
+    connect_with(LONG_TTL_MS);
+    (void)coord_unlock(take("/failing"), MS); /* so the first report is that of the loss */
+    coord_keeper_on_retry(keeper, end_outage_at_loss, NULL);
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/failing", "a", 1, NULL, fail_once, &work), COORD_OK);
+    cell_signal_all(&cell, SIGCONT);
+    (void)coord_keeper_close(keeper, MS);
+}
+
+static coord_error wait_for_own_lock(void *context, coord_lock *lock)
+{
+    coord_lock *none = NULL;
+    int *terms_count = context;
+    /* A very busy machine looks like an outage, which costs another term. */
+    return ++*terms_count > 10
+               ? COORD_OK
+               : coord_lock_path(coord_lock_session(lock), "/own", NULL, 100, &none);
+}
+
+static void test_keeper__a_timeout_while_the_cell_answers_ends_the_campaign(void)
+{
+    int terms_count = 0;
+    connect_with(LONG_TTL_MS);
+    CU_ASSERT_EQUAL(coord_lead(keeper, "/own", "", 0, NULL, wait_for_own_lock, &terms_count),
+                    COORD_ERR_TIMEOUT);
+    CU_ASSERT(strstr(coord_error_detail(), "not granted") != NULL);
+    OK(coord_keeper_close(keeper, MS));
+}
+
+static void *stop_during_call(void *session)
+{
+    coord_session *s = session;
+    for (bool waits = false; !waits; sleep_ms(5)) {
+        pthread_mutex_lock(&s->mutex);
+        waits = !list_empty(&s->calls.waiters);
+        pthread_mutex_unlock(&s->mutex);
+    }
+    coord_keeper_stop(keeper);
+    return NULL;
+}
+
+static coord_error write_until_stopped(coord_lock *lock)
+{
+    pthread_t thread;
+    cell_signal_all(&cell, SIGSTOP);
+    CU_ASSERT_FATAL(pthread_create(&thread, NULL, stop_during_call, coord_lock_session(lock)) == 0);
+    coord_error e = write_fenced(lock, MS);
+    CU_ASSERT(pthread_join(thread, NULL) == 0 && e == COORD_ERR_MAYBE_APPLIED);
+    cell_signal_all(&cell, SIGCONT);
+    return e;
+}
+
+static coord_error write_last(coord_lock *lock)
+{
+    coord_keeper_stop(keeper);
+    coord_session_resume(coord_lock_session(lock));
+    CU_ASSERT_EQUAL(write_fenced(lock, MS), COORD_OK);
+    CU_ASSERT_EQUAL(write_fenced(lock, MS), COORD_OK);
+    return COORD_OK;
+}
+
+static coord_error fail_last_write(coord_lock *lock)
+{
+    coord_keeper_stop(keeper);
+    coord_session_resume(coord_lock_session(lock));
+    return write_in_outage(lock);
+}
+
+static void test_keeper__a_stop_cancels_the_write_before_it_and_none_after_a_resume(void)
+{
+    CU_ASSERT_EQUAL(lead_after(write_until_stopped, LONG_TTL_MS), COORD_ERR_CANCELLED);
+    for (int i = 0; i < 5; i++)
+        CU_ASSERT_EQUAL(lead_after(write_last, LONG_TTL_MS), COORD_ERR_CANCELLED);
+    CU_ASSERT_EQUAL(lead_after(fail_last_write, LONG_TTL_MS), COORD_ERR_MAYBE_APPLIED);
+}
+
+/* ---- loans, closes and stops ---- */
+
 static void test_keeper__a_borrowed_session_outlives_its_replacement(void)
 {
     coord_session *old = NULL;
@@ -320,6 +484,9 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_keeper__a_leader_campaigns_until_its_work_returns_without_a_loss),
         TEST(test_keeper__a_leader_resigns_only_after_its_work),
+        TEST(test_keeper__a_failure_by_an_outage_or_a_killed_session_is_a_loss),
+        TEST(test_keeper__a_timeout_while_the_cell_answers_ends_the_campaign),
+        TEST(test_keeper__a_stop_cancels_the_write_before_it_and_none_after_a_resume),
         TEST(test_keeper__a_borrowed_session_outlives_its_replacement),
         TEST(test_keeper__a_close_hands_on_no_lock_that_is_in_use),
         TEST(test_keeper__a_close_wakes_sleepers_and_waiters),

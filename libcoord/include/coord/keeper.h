@@ -24,14 +24,20 @@ COORD_API COORD_MUST_USE coord_error
 coord_keeper_connect(const char *endpoints, const coord_client_options *client_options,
                      const coord_session_options *session_options, coord_keeper **ret_keeper);
 
-/* Does a leader's work. It must return when coord_lock_sleep fails. @lock is borrowed, so do not
- * release it. */
+/* Does a leader's work. It must return when coord_lock_sleep fails, and may return the error of any
+ * call. @lock is borrowed, so do not release it.
+ *
+ * The work must end by returning. If a C++ exception, a longjmp or the cancellation of its thread
+ * leaves it, the process keeps the leadership until it exits. So catch exceptions inside. */
 typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
 
 /* Campaigns on @path through every outage, and runs @work whenever it has won. It resigns only
  * after @work has returned. If the lock was lost by then, it campaigns again. The lock counts as
- * lost in the same cases as that of coord_keeper_lock, and also if @work returns
- * COORD_ERR_JEOPARDY, COORD_ERR_EXPIRED or COORD_ERR_STALE_SEQUENCER.
+ * lost in the same cases as that of coord_keeper_lock, and also if @work returns:
+ * - COORD_ERR_JEOPARDY, COORD_ERR_EXPIRED or COORD_ERR_STALE_SEQUENCER.
+ * - COORD_ERR_CANCELLED without a stop. The calls of a killed session return that.
+ * - COORD_ERR_TIMEOUT, COORD_ERR_MAYBE_APPLIED or COORD_ERR_UNAVAILABLE without a stop, if the cell
+ *   was unreachable during the failed call, or does not answer now.
  *
  * @keeper   of coord_keeper_connect, or one whose sessions have lets_go_late.
  * @value    @length bytes that are published with each election, such as an address.
@@ -39,8 +45,9 @@ typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
  * @work     runs in the calling thread, and may block.
  *
  * Returns the result of @work if that has returned without a loss or a stop. Otherwise it returns:
- *   COORD_ERR_CANCELLED   the keeper was stopped or closed. An error of @work takes precedence,
- *                         unless the lock was lost.
+ *   COORD_ERR_CANCELLED   the keeper was stopped or closed; nothing else causes it. An error of
+ *                         @work takes precedence, unless the lock was lost or the stop has
+ *                         interrupted the failed call.
  *   COORD_ERR_PERMISSION  the cell refuses the campaign. The same goes for the other errors of
  *                         coord_campaign that no outage or overload explains. */
 COORD_API COORD_MUST_USE coord_error coord_lead(coord_keeper *keeper, const char *path,
@@ -98,8 +105,13 @@ COORD_API void coord_keeper_return(coord_session *session);
 /* Tells all users of a keeper to stop. A signal handler may call it, until the keeper is closed.
  *
  * From then on, coord_lead, coord_keeper_lock, coord_keeper_borrow and coord_lock_sleep return
- * COORD_ERR_CANCELLED. The session is interrupted as by coord_session_interrupt, so work that must
- * still write calls coord_session_resume first. Locks stay held until they are released.
+ * COORD_ERR_CANCELLED. The session is interrupted as by coord_session_interrupt. Locks stay held
+ * until they are released.
+ *
+ * For a last write, the work calls coord_session_resume and then writes. Resume only after this
+ * function has returned, or after a call has returned COORD_ERR_CANCELLED. So a handler that also
+ * sets a flag for other threads sets it last.
+ *
  * A later coord_keeper_close waits at most 0.4 s and three round trips for the cell. */
 COORD_API void coord_keeper_stop(coord_keeper *keeper);
 

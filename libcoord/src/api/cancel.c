@@ -137,6 +137,9 @@ void coord_session_interrupt(coord_session *s)
 
 void coord_session_resume(coord_session *s)
 {
-    if (session_is_usable(s))
-        atomic_store(&s->calls.interrupted, false);
+    if (!session_is_usable(s))
+        return;
+    if (s->keeper != NULL) /* an earlier stop must not interrupt the calls that follow */
+        keeper_settle_stop(s->keeper);
+    atomic_store(&s->calls.interrupted, false);
 }

@@ -5,6 +5,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
 #include "libcoord/src/io/unreached.h"
+#include "libcoord/src/session/session_outage.h"
 
 _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ERR_INVALID &&
                    (int)COORD_ERR_EXPIRED == (int)ERR_EXPIRED &&
@@ -48,9 +49,22 @@ static const char *detail_of(const struct client_effect *e)
     return err_text(e->status);
 }
 
+/* A wait for a lock goes on across a change of leader, so only its end counts. */
+static void note_unanswered(struct coord_session *s, const struct call *c)
+{
+    int64_t now = now_ns();
+    bool had_outage = client_session_had_outage(s->pure, c->queues ? now : c->began_ns, now);
+    s->unanswered_ns = now;
+    s->unanswered = call_is_cancelled(c) ? UNANSWERED_CANCELLED
+                    : had_outage         ? UNANSWERED_IN_OUTAGE
+                                         : UNANSWERED_TOO_SLOW;
+}
+
 /* The caller stopped waiting, at its deadline or after a cancel. */
 static void explain_unanswered(struct coord_session *s, struct call *c)
 {
+    if (!c->essential)
+        note_unanswered(s, c);
     if (call_is_cancelled(c))
         (void)snprintf(c->detail, sizeof c->detail, "cancelled; the call may still be applied");
     else if (s->transport->explain(s, c->detail) && c->queues)

@@ -2,6 +2,7 @@
  * the rules of the other languages' clients (docs/reference/clients.md). */
 #include <stdio.h>
 
+#include "libcoord/base/check.h"
 #include "libcoord/src/keeper/keeper.h"
 
 enum { PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 2000, RESIGN_MS = 3000 };
@@ -137,22 +138,19 @@ coord_error coord_keeper_lock(coord_keeper *keeper, const char *path,
 /* ---- leading ---- */
 
 /* Resigns after work that has ended without a loss, and returns the result of coord_lead. */
-static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome)
+static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome, int64_t began_ns)
 {
     char detail[DETAIL_BYTES]; /* the release overwrites the thread's */
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
     bool is_stopped = keeper_refusal(k) != COORD_OK;
+    CHECK(outcome != COORD_ERR_CANCELLED || is_stopped);
+    if (is_stopped && work_was_interrupted(lock, outcome, began_ns))
+        outcome = COORD_OK;
     (void)coord_unlock(lock, is_stopped ? keeper_farewell_ms(k) : RESIGN_MS);
     if (outcome != COORD_OK)
         return fail(outcome, "%s", detail);
     detail_clear();
     return is_stopped ? keeper_refusal(k) : COORD_OK;
-}
-
-/* The cell can refuse a leader's write before the session hears of the loss. */
-static bool means_loss(coord_error e)
-{
-    return e == COORD_ERR_JEOPARDY || e == COORD_ERR_EXPIRED || e == COORD_ERR_STALE_SEQUENCER;
 }
 
 static coord_error lead(const struct claim *claim, coord_lead_callback *work, void *context)
@@ -162,9 +160,11 @@ static coord_error lead(const struct claim *claim, coord_lead_callback *work, vo
         coord_error e = claim_acquire(claim, &lock);
         if (e != COORD_OK)
             return e;
+        int64_t began_ns = now_ns();
         e = work(context, lock);
-        if (!coord_lock_lost(lock) && !means_loss(e))
-            return resign(claim->keeper, lock, e);
+        if (!coord_lock_lost(lock) &&
+            !work_means_loss(lock, e, keeper_is_stopped(claim->keeper), began_ns))
+            return resign(claim->keeper, lock, e, began_ns);
         (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
         e = check_process(claim->keeper->client); /* the work may have returned in a child */
         if (e != COORD_OK)

@@ -70,11 +70,20 @@ void keeper_stop_session(coord_session *s);
 coord_error keeper_check(const coord_keeper *k);
 /* Returns COORD_ERR_CANCELLED after a stop or a close, and otherwise leaves the detail alone. */
 coord_error keeper_refusal(coord_keeper *k);
+/* Returns whether keeper_refusal would refuse, and never changes the detail. */
+bool keeper_is_stopped(coord_keeper *k);
 coord_error keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
 /* Waits until the given time, or until a stop. */
 void keeper_pause(coord_keeper *k, int64_t until_ns);
 /* Returns how long a stopped keeper waits for an answer of the cell. */
 int64_t keeper_farewell_ms(const coord_keeper *k);
+
+/* ---- loss.c; `e` is the result of work that began at `term_began_ns` under `lock` ---- */
+
+/* Returns whether an outage or the end of the session has caused `e`. It may ask the cell. */
+bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int64_t term_began_ns);
+/* Returns whether `e` is the result of a write that was cancelled on its way. */
+bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_began_ns);
 
 /* ---- close.c and report.c; the caller holds the mutex and a reference ---- */
 

@@ -31,13 +31,27 @@ void keeper_stop_session(coord_session *s)
 
 /* The first thread that sees a stop carries it out, so no interrupt comes after the
  * coord_session_resume of a thread that was told. The mutex is held. */
-static coord_error refusal(coord_keeper *k)
+static void carry_out_stop(coord_keeper *k)
 {
     if (!k->stopped && atomic_load(&k->stop_wanted)) {
         k->stopped = true;
         keeper_stop_session(k->current);
         pthread_cond_broadcast(&k->changed);
     }
+}
+
+void keeper_settle_stop(coord_keeper *k)
+{
+    if (!atomic_load(&k->stop_wanted))
+        return;
+    pthread_mutex_lock(&k->mutex);
+    carry_out_stop(k);
+    pthread_mutex_unlock(&k->mutex);
+}
+
+static coord_error refusal(coord_keeper *k)
+{
+    carry_out_stop(k);
     if (k->closed || atomic_load(&k->client->closing))
         return fail(COORD_ERR_CANCELLED, "the keeper or its client is closed");
     return k->stopped ? fail(COORD_ERR_CANCELLED, "the keeper was stopped") : COORD_OK;
@@ -49,6 +63,14 @@ coord_error keeper_refusal(coord_keeper *k)
     coord_error e = refusal(k);
     pthread_mutex_unlock(&k->mutex);
     return e;
+}
+
+bool keeper_is_stopped(coord_keeper *k)
+{
+    pthread_mutex_lock(&k->mutex);
+    bool is_stopped = atomic_load(&k->stop_wanted) || k->closed || atomic_load(&k->client->closing);
+    pthread_mutex_unlock(&k->mutex);
+    return is_stopped;
 }
 
 static void on_stop(struct task *task)

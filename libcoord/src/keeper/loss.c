@@ -1,0 +1,55 @@
+/* loss.c - decides whether the result of a leader's work means that the leadership is lost.
+ *
+ * A call often fails before the session learns of the outage or of its own end. So the lock's state
+ * alone does not tell.
+ *
+ * Invariant: only a stop or a close makes coord_lead return COORD_ERR_CANCELLED. */
+#include <stdio.h>
+
+#include "libcoord/src/keeper/keeper.h"
+#include "libcoord/src/session/session_outage.h"
+
+/* Returns why the session's last unanswered call ended, if it did so during the term. */
+static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
+{
+    pthread_mutex_lock(&s->mutex);
+    enum unanswered why = s->unanswered_ns >= term_began_ns ? s->unanswered : UNANSWERED_NONE;
+    pthread_mutex_unlock(&s->mutex);
+    return why;
+}
+
+/* Asks for a quorum, because a leader without one still answers other reads for a moment. A refusal
+ * is an answer too. The thread's error detail is kept. */
+static bool cell_answers(const coord_lock *lock)
+{
+    coord_session *s = coord_lock_session(lock);
+    coord_read_options quorum = COORD_READ_OPTIONS_INIT;
+    quorum.freshness = COORD_QUORUM;
+    coord_stat stat;
+    char detail[DETAIL_BYTES];
+    (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
+    int64_t patience_ms = CLIENT_SESSION_SILENT_MS + 2 * (int64_t)s->client->round_trip_ms;
+    coord_error e = coord_stat_get_with(s, lock->node->path, &quorum, patience_ms, &stat, NULL);
+    detail_set("%s", detail);
+    return e != COORD_ERR_TIMEOUT && e != COORD_ERR_CANCELLED && e != COORD_ERR_EXPIRED;
+}
+
+bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_began_ns)
+{
+    return e == COORD_ERR_MAYBE_APPLIED &&
+           last_unanswered(coord_lock_session(lock), term_began_ns) == UNANSWERED_CANCELLED;
+}
+
+bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int64_t term_began_ns)
+{
+    if (e == COORD_ERR_JEOPARDY || e == COORD_ERR_EXPIRED || e == COORD_ERR_STALE_SEQUENCER)
+        return true;
+    if (is_stopped) /* nobody campaigns again, and the caller wants the result of a last write */
+        return false;
+    if (e == COORD_ERR_CANCELLED) /* the cell gives that answer to a session that was killed */
+        return true;
+    if (e != COORD_ERR_TIMEOUT && e != COORD_ERR_MAYBE_APPLIED && e != COORD_ERR_UNAVAILABLE)
+        return false;
+    return last_unanswered(coord_lock_session(lock), term_began_ns) == UNANSWERED_IN_OUTAGE ||
+           !cell_answers(lock);
+}
