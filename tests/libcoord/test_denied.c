@@ -84,6 +84,47 @@ static void test_denied__observers_and_watches_continue_when_the_right_returns(v
     close_all(client, user);
 }
 
+static void on_view(void *context, const coord_view *view)
+{
+    (void)context, (void)view;
+}
+
+static bool is_denied(void *task)
+{
+    return coord_task_error(task) == COORD_ERR_PERMISSION;
+}
+
+static bool is_current(void *task)
+{
+    return coord_task_error(task) == COORD_OK;
+}
+
+static void test_denied__a_keepers_tasks_wait_for_their_right(void)
+{
+    coord_keeper *keeper = NULL;
+    coord_task *tasks[3];
+    denied = false;
+    give("anyone=none");
+    OK(coord_keeper_connect(cell.endpoints, NULL, NULL, &keeper));
+    OK(coord_keeper_follow(keeper, "/e", on_view, NULL, &tasks[0]));
+    OK(coord_keeper_observe(keeper, "/e", on_leader, NULL, &tasks[1]));
+    OK(coord_keeper_register(keeper, "/e/member", "", 0, &tasks[2]));
+    for (int round = 0; round < 2; round++) { /* denied at the start, and later */
+        for (int i = 0; i < 3; i++)
+            CU_ASSERT(eventually(is_denied, tasks[i], MS));
+        CU_ASSERT(eventually(take, &denied, MS));
+        give("anyone=write");
+        for (int i = 0; i < 3; i++)
+            CU_ASSERT(eventually(is_current, tasks[i], MS));
+        if (round == 0)
+            give("anyone=none");
+    }
+    OK(coord_keeper_close(keeper, MS));
+    for (int i = 0; i < 3; i++)
+        coord_task_close(tasks[i]);
+    give("anyone=read");
+}
+
 static void resync_only_watch(coord_session *s, uint64_t revision)
 {
     Coord__V1__Event event = COORD__V1__EVENT__INIT;
@@ -238,6 +279,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_denied__an_observer_reads_again_after_a_resync_at_the_revision_of_its_read),
         TEST(test_denied__observers_and_watches_continue_when_the_right_returns),
+        TEST(test_denied__a_keepers_tasks_wait_for_their_right),
         TEST(test_denied__a_waiting_request_does_not_keep_later_answers_stored),
         TEST(test_denied__a_handle_without_a_session_reads_and_holds_nothing),
         TEST(test_denied__throttled_asynchronous_forces_are_not_retried),

@@ -31,6 +31,7 @@ struct opened {
     coord_observer *observer;
     coord_txn *txn;
     coord_keeper *keeper;
+    coord_task *task;
     coord_command *command;
 };
 
@@ -66,6 +67,11 @@ static void on_event(void *context, const coord_event *event)
 static void on_leader(void *context, const coord_leadership *leadership)
 {
     (void)context, (void)leadership;
+}
+
+static void on_view(void *context, const coord_view *view)
+{
+    (void)context, (void)view;
 }
 
 static void on_done(void *context, const coord_result *result)
@@ -263,6 +269,11 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_keeper_borrow(o->keeper, DEADLINE_MS, &(coord_session *){NULL}));
     REFUSED(coord_keeper_lock(o->keeper, "/fork", NULL, DEADLINE_MS, &(coord_lock *){NULL}));
     REFUSED(coord_lead(o->keeper, "/fork", "", 0, NULL, on_lead, NULL));
+    REFUSED(coord_keeper_follow(o->keeper, "/fork", on_view, NULL, NULL));
+    REFUSED(coord_keeper_observe(o->keeper, "/fork", on_leader, NULL, NULL));
+    REFUSED(coord_keeper_register(o->keeper, "/fork", "", 0, NULL));
+    REFUSED(coord_task_error(o->task));
+    DONE(coord_task_close(o->task));
     DONE(coord_keeper_return(o->session));
     DONE(coord_keeper_stop(o->keeper));
     DONE(coord_keeper_on_retry(o->keeper, NULL, NULL));
@@ -480,6 +491,7 @@ static struct opened open_everything(atomic_int *events)
     CU_ASSERT_EQUAL(coord_campaign(o.session, "/fork/e", "", 0, DEADLINE_MS, &o.other_election),
                     COORD_OK);
     CU_ASSERT_EQUAL(coord_keeper_open(o.client, NULL, on_start, NULL, &o.keeper), COORD_OK);
+    CU_ASSERT_EQUAL(coord_keeper_follow(o.keeper, "/fork", on_view, NULL, &o.task), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_txn_new(o.session, &o.txn), COORD_OK);
     CU_ASSERT_EQUAL(coord_txn_check_exists(o.txn, "/fork", 0), COORD_OK);
     return o;
@@ -507,6 +519,7 @@ static void expect_untouched(struct opened *o, atomic_int *events)
     coord_command_end end;
     CU_ASSERT_EQUAL(coord_command_wait(o->command, 0, &end), COORD_ERR_TIMEOUT);
     coord_command_close(o->command);
+    coord_task_close(o->task);
     CU_ASSERT_EQUAL(coord_keeper_close(o->keeper, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_resign(o->other_election, DEADLINE_MS), COORD_OK);
     for (int i = 0; i < 2; i++)

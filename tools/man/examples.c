@@ -190,6 +190,38 @@ static coord_error delete_from_any_thread(coord_keeper *keeper)
     return e;
 }
 
+static void print_members(void *context, const coord_view *folder)
+{
+    for (size_t i = 0; i < folder->children_count; i++)
+        fprintf(context, "%s is at %s\n", folder->children[i].name,
+                (const char *)folder->children[i].content);
+}
+static coord_error follow_members(coord_keeper *keeper)
+{
+    return coord_keeper_follow(keeper, "/members", print_members, stdout, NULL);
+}
+
+static void print_leader(void *context, const coord_leadership *now)
+{
+    fprintf(context, "%s leads\n", now->value != NULL ? (const char *)now->value : "nobody");
+}
+static coord_error observe_scheduler(coord_keeper *keeper)
+{
+    return coord_keeper_observe(keeper, "/scheduler", print_leader, stdout, NULL);
+}
+
+static coord_error serve_while_registered(coord_keeper *keeper)
+{
+    coord_task *registration;
+    coord_error e = coord_keeper_register(keeper, "/members/a", "a:80", 4, &registration);
+    if (e != COORD_OK)
+        return e;
+    if (coord_task_error(registration) != COORD_OK) /* as a health check would ask */
+        printf("not registered: %s\n", coord_error_detail());
+    coord_task_close(registration);
+    return COORD_OK;
+}
+
 static void log_retry(void *file, coord_error error, const char *detail)
 {
     fprintf(file, "warning: %s: %s\n", coord_error_name(error), detail);
@@ -213,5 +245,7 @@ int main(void)
            in_session(print_colour) || in_session(print_first_ten) ||
            in_session(delete_if_present) || in_session(report_once_a_day) ||
            in_session(report_in_steps) || with_keeper(lead_until_stopped) ||
-           with_keeper(serve_request) || with_keeper(delete_from_any_thread);
+           with_keeper(serve_request) || with_keeper(delete_from_any_thread) ||
+           with_keeper(follow_members) || with_keeper(observe_scheduler) ||
+           with_keeper(serve_while_registered);
 }

@@ -1,4 +1,4 @@
-/* coord/keeper.h - blocking calls that outlive a session (docs/use/library.md).
+/* coord/keeper.h - calls that outlive a session (docs/use/library.md).
  * <coord/coord.h> includes this header and states the conventions. Since 0.10.
  *
  * A keeper replaces its session after each expiry, and any number of threads may share it. To end a
@@ -88,6 +88,87 @@ COORD_API COORD_MUST_USE coord_error coord_lock_sleep(const coord_lock *lock, in
  * coord_lead or coord_keeper_lock, it is valid as long as the lock. Returns NULL for NULL. */
 COORD_API coord_session *coord_lock_session(const coord_lock *lock);
 
+/* A task is a followed node, an observed election or a registration. Since 0.11. */
+typedef struct coord_task coord_task;
+
+/* A node and its direct children at one revision. It is valid during the callback. */
+typedef struct coord_view {
+    size_t size;
+    const char *path;
+    uint64_t revision;
+    bool exists;
+    coord_stat stat;   /* all 0 if the node is missing */
+    const void *value; /* `length` bytes and a NUL; "" if the node is missing */
+    size_t length;
+    const coord_child *children; /* sorted bytewise by name */
+    size_t children_count;
+} coord_view;
+/* Runs in a thread of the library. It must not block, and must copy what it wants to keep. */
+typedef void coord_view_callback(void *context, const coord_view *view);
+
+/* Follows a node or a folder through every outage. @callback gets the node's value and its direct
+ * children with theirs, first as they are and then after each change. The node need not exist.
+ * Changes in quick succession may come as one, and a view may be repeated. The latest always comes.
+ *
+ * The call returns at once, even if the cell is not running yet. The keeper sets the task up again
+ * in each session. It retries every refusal, such as a missing right or the limits of
+ * coord_children_get, and reports it as coord_keeper_on_retry says.
+ *
+ * @context   must stay valid until the task or the keeper is closed.
+ * @ret_task  free with coord_task_close(). With NULL, the task lasts until the keeper is closed.
+ *
+ * Returns COORD_OK, or:
+ *   COORD_ERR_INVALID    an argument is invalid.
+ *   COORD_ERR_QUOTA      the keeper has 1024 tasks.
+ *   COORD_ERR_CANCELLED  the keeper or its client is being closed.
+ *
+ * Since 0.11. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_follow(coord_keeper *keeper, const char *path,
+                                                         coord_view_callback *callback,
+                                                         void *context, coord_task **ret_task);
+
+/* Observes an election through every outage. @callback gets the current leader and every later one,
+ * as with coord_observe. The first report also comes if nobody leads; its `value` is then NULL.
+ * After a new session, a report has `missed` set, unless the same leader still leads.
+ *
+ * The call returns at once. Retries, @ret_task and the errors are as for coord_keeper_follow.
+ * Since 0.11. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_observe(coord_keeper *keeper, const char *path,
+                                                          coord_leader_callback *callback,
+                                                          void *context, coord_task **ret_task);
+
+/* Keeps an ephemeral node at @path through every outage, and creates its missing ancestors. The
+ * keeper creates the node again after an expiry or a deletion. If the path is taken, as by the node
+ * of a crashed predecessor, the keeper reports that and waits until that node has gone.
+ *
+ * @value  @length bytes, such as an address; they are copied.
+ *
+ * The call returns at once, and coord_task_error tells when the node exists. Retries, @ret_task and
+ * the errors are as for coord_keeper_follow, with COORD_ERR_TOO_LARGE for @value. Since 0.11. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_register(coord_keeper *keeper, const char *path,
+                                                           const void *value, size_t length,
+                                                           coord_task **ret_task);
+
+/* Tells whether a task is current. It does not block, and a callback may call it.
+ *
+ * Returns COORD_OK if the session is safe, and the task has reported the present state or created
+ * its node in that session. Otherwise coord_error_detail() has the reason for:
+ *   COORD_ERR_UNAVAILABLE  the keeper has no session, or the task is not set up in it yet.
+ *   COORD_ERR_JEOPARDY     the lease was not renewed in time, so changes may be missing.
+ *   COORD_ERR_NODE_EXISTS  another node has the path of a registration.
+ *   COORD_ERR_PERMISSION   the cell refuses the task. Other refusals are returned likewise.
+ *   COORD_ERR_CANCELLED    the keeper or its client is closed.
+ *
+ * Since 0.11. */
+COORD_API coord_error coord_task_error(const coord_task *task);
+
+/* Ends a task and frees it. It waits for a running callback of the task, unless a callback calls
+ * it, and none runs afterwards. The node of a registration is deleted in the background.
+ *
+ * A task goes on after coord_keeper_stop, and ends with coord_keeper_close. Its handle must still
+ * be closed, before or after. Since 0.11. */
+COORD_API void coord_task_close(coord_task *task);
+
 /* Waits until the keeper has a session, and lends it to the caller. The pointer stays valid even if
  * the session expires. Its calls then return COORD_ERR_EXPIRED, and you can borrow the next one.
  *
@@ -121,8 +202,8 @@ typedef void coord_retry_callback(void *context, coord_error error, const char *
 /* Reports the failures that a keeper retries, such as an unknown cell or a refused certificate.
  *
  * @callback  NULL writes them to stderr, and repeats the same line only once a minute. That is the
- *            default once the keeper has been used for coord_lead, coord_keeper_lock or
- *            coord_keeper_borrow.
+ *            default once the keeper has been used for coord_lead, coord_keeper_lock,
+ *            coord_keeper_borrow or a task.
  * @context   must stay valid until the keeper is closed. */
 COORD_API void coord_keeper_on_retry(coord_keeper *keeper, coord_retry_callback *callback,
                                      void *context);

@@ -5,7 +5,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/keeper/keeper.h"
 
-enum { PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 2000, RESIGN_MS = 3000 };
+enum { RESIGN_MS = 3000 };
 
 struct claim {
     coord_keeper *keeper; /* counted */
@@ -31,10 +31,7 @@ static coord_error claim_check(const struct claim *claim)
         return fail(COORD_ERR_INVALID, "options: an election cannot use a shared lock");
     if (!claim->keeper->options.lets_go_late)
         return fail(COORD_ERR_INVALID, "keeper: its sessions must have lets_go_late");
-    char *path = NULL;
-    e = path_take(claim->keeper->client, "path", claim->path, &path);
-    coord_free(path);
-    return e == COORD_ERR_UNAVAILABLE ? COORD_OK : e; /* the cell's name is not known yet */
+    return keeper_check_path(claim->keeper, claim->path);
 }
 
 static bool is_temporary(coord_error e)
@@ -86,23 +83,19 @@ static coord_error claim_attempt(const struct claim *claim, coord_lock **ret_loc
     return COORD_OK;
 }
 
-/* Reports the thread's last error, and pauses. The pause is random, so that threads spread out. */
-static void claim_back_off(const struct claim *claim, coord_error e, int64_t pause_ms)
+/* Reports the thread's last error, and pauses. */
+static void claim_back_off(const struct claim *claim, coord_error e, int64_t *pause_ms)
 {
-    char detail[DETAIL_BYTES];
-    uint32_t chance = 0;
-    (void)snprintf(detail, sizeof detail, "%.80s: %.160s", claim->path, coord_error_detail());
     pthread_mutex_lock(&claim->keeper->mutex);
-    keeper_report(claim->keeper, e, detail);
+    keeper_report_path(claim->keeper, e, claim->path, coord_error_detail());
     pthread_mutex_unlock(&claim->keeper->mutex);
-    client_random(&chance, sizeof chance);
-    int64_t until_ns = deadline_of(pause_ms - chance % (pause_ms / 2));
+    int64_t until_ns = deadline_of(keeper_next_pause_ms(pause_ms));
     keeper_pause(claim->keeper, ns_min(until_ns, claim->deadline_ns));
 }
 
 static coord_error claim_acquire(const struct claim *claim, coord_lock **ret_lock)
 {
-    for (int64_t pause_ms = PAUSE_MS_MIN;; pause_ms = ns_min(2 * pause_ms, PAUSE_MS_MAX)) {
+    for (int64_t pause_ms = KEEPER_PAUSE_MS_MIN;;) {
         coord_error e = claim_attempt(claim, ret_lock);
         if (!is_temporary(e))
             return e;
@@ -110,7 +103,7 @@ static coord_error claim_acquire(const struct claim *claim, coord_lock **ret_loc
             return COORD_ERR_CANCELLED;
         if (now_ns() >= claim->deadline_ns)
             return e == COORD_ERR_UNAVAILABLE || e == COORD_ERR_THROTTLED ? e : COORD_ERR_TIMEOUT;
-        claim_back_off(claim, e, pause_ms);
+        claim_back_off(claim, e, &pause_ms);
     }
 }
 
@@ -169,7 +162,8 @@ static coord_error lead(const struct claim *claim, coord_lead_callback *work, vo
         e = check_process(claim->keeper->client); /* the work may have returned in a child */
         if (e != COORD_OK)
             return e;
-        claim_back_off(claim, fail(COORD_ERR_NOT_HELD, "the leadership was lost"), PAUSE_MS_MIN);
+        int64_t pause_ms = KEEPER_PAUSE_MS_MIN;
+        claim_back_off(claim, fail(COORD_ERR_NOT_HELD, "the leadership was lost"), &pause_ms);
     }
 }
 

@@ -110,8 +110,9 @@ static coord_error close_keeper(struct call *c, coord_keeper *k, int64_t deadlin
     if (e != COORD_OK)
         return e;
     pthread_mutex_lock(&k->mutex);
-    coord_session *current = k->current;
     k->closed = true;
+    keeper_tasks_close(k);
+    coord_session *current = k->current;
     atomic_store(&k->closers_count, 1);
     pthread_cond_broadcast(&k->changed);
     if (atomic_load(&k->loans_count) > 0 && !k->stopped)

@@ -64,6 +64,23 @@ void keeper_callback_end(coord_keeper *k)
     pthread_cond_broadcast(&k->changed);
 }
 
+coord_error keeper_check_path(const coord_keeper *k, const char *path)
+{
+    char *inside = NULL;
+    coord_error e = path_take(k->client, "path", path, &inside);
+    free(inside);
+    return e == COORD_ERR_UNAVAILABLE ? COORD_OK : e; /* the cell's name is not known yet */
+}
+
+int64_t keeper_next_pause_ms(int64_t *pause_ms)
+{
+    uint32_t chance = 0;
+    int64_t most_ms = *pause_ms;
+    client_random(&chance, sizeof chance);
+    *pause_ms = ns_min(2 * most_ms, KEEPER_PAUSE_MS_MAX);
+    return most_ms - chance % (most_ms / 2);
+}
+
 /* ---- replacing the session: one call is in flight at a time ---- */
 
 static coord_done_callback on_done, on_probed;
@@ -124,6 +141,7 @@ static void hand_out(coord_keeper *k)
     if (k->stopped)
         keeper_stop_session(current);
     set_error(k, COORD_OK, "");
+    keeper_tasks_move(k);
     keeper_callback_begin(k);
     k->start(k->context, current);
     keeper_callback_end(k);
@@ -212,6 +230,7 @@ coord_error coord_keeper_open(coord_client *client, const coord_session_options 
     CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
     CHECK(pthread_cond_init(&k->changed, &monotonic) == 0);
     pthread_condattr_destroy(&monotonic);
+    list_init(&k->tasks);
     k->client = client;
     atomic_fetch_add(&client->references, 1);
     k->options = *options;

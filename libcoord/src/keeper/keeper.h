@@ -9,6 +9,9 @@
 
 #include "libcoord/src/ops/ops.h"
 
+/* The first and the longest pause before a failed call is repeated. */
+enum { KEEPER_PAUSE_MS_MIN = 50, KEEPER_PAUSE_MS_MAX = 2000 };
+
 struct keeper_reports {
     bool are_wanted;
     bool is_queued;                 /* further reports are dropped meanwhile */
@@ -20,7 +23,7 @@ struct keeper_reports {
 };
 
 struct coord_keeper {
-    atomic_uint references; /* the application's, and one of each call, session and loan */
+    atomic_uint references; /* the application's, and one of each call, session, loan and task */
     pthread_mutex_t mutex;
     pthread_cond_t changed;        /* signals a new session, a stop, or the end of a callback */
     coord_client *client;          /* counted */
@@ -42,6 +45,10 @@ struct coord_keeper {
     atomic_bool stop_posted, stop_wanted;
     bool stopped; /* the session is interrupted, and the waiters are woken */
 
+    /* task.c */
+    struct list tasks;    /* of struct coord_task */
+    uint32_t tasks_count; /* including those that still remove their node */
+
     /* close.c */
     coord_session *ending; /* counted; its close waits for the loans; or NULL */
     bool lingers;          /* the close has returned, so the last loan ends `ending` */
@@ -61,6 +68,10 @@ void keeper_leave(coord_keeper *k);
 /* These two surround each callback of the application, and release the mutex for it. */
 void keeper_callback_begin(coord_keeper *k);
 void keeper_callback_end(coord_keeper *k);
+/* Checks a path as far as that is possible without the cell. */
+coord_error keeper_check_path(const coord_keeper *k, const char *path);
+/* Returns a random pause of at most *pause_ms, so that clients spread out, and raises *pause_ms. */
+int64_t keeper_next_pause_ms(int64_t *pause_ms);
 
 /* ---- loan.c ---- */
 
@@ -73,6 +84,8 @@ coord_error keeper_refusal(coord_keeper *k);
 /* Returns whether keeper_refusal would refuse, and never changes the detail. */
 bool keeper_is_stopped(coord_keeper *k);
 coord_error keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
+/* Returns COORD_ERR_UNAVAILABLE, with the reason why it has no session. The mutex is held. */
+coord_error keeper_no_session(coord_keeper *k);
 /* Waits until the given time, or until a stop. */
 void keeper_pause(coord_keeper *k, int64_t until_ns);
 /* Returns how long a stopped keeper waits for an answer of the cell. */
@@ -85,7 +98,7 @@ bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int
 /* Returns whether `e` is the result of a write that was cancelled on its way. */
 bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_began_ns);
 
-/* ---- close.c and report.c; the caller holds the mutex and a reference ---- */
+/* ---- close.c, report.c and task.c; the caller holds the mutex and a reference ---- */
 
 /* Closes a session in the background, and ends the keeper's reference to it. `s` may be NULL. */
 void keeper_close_session(coord_keeper *k, coord_session *s);
@@ -93,5 +106,11 @@ void keeper_close_session(coord_keeper *k, coord_session *s);
 void keeper_loans_ended(coord_keeper *k);
 /* Queues the report of a failure that is retried. `detail` must not be the thread's own. */
 void keeper_report(coord_keeper *k, coord_error error, const char *detail);
+/* Does the same for the failure of a call on `path`. `detail` may be the thread's own. */
+void keeper_report_path(coord_keeper *k, coord_error error, const char *path, const char *detail);
+/* Has all tasks set themselves up in the current session. */
+void keeper_tasks_move(coord_keeper *k);
+/* Ends all tasks. It may release the mutex meanwhile. */
+void keeper_tasks_close(coord_keeper *k);
 
 #endif

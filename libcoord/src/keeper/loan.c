@@ -126,7 +126,7 @@ void keeper_pause(coord_keeper *k, int64_t until_ns)
 }
 
 /* The search for the cell knows its trouble long before the keeper's first attempt times out. */
-static coord_error no_session(coord_keeper *k)
+coord_error keeper_no_session(coord_keeper *k)
 {
     char why[DETAIL_BYTES] = "the session has expired and is not replaced yet";
     if (!client_has_cell(k->client))
@@ -143,7 +143,7 @@ static coord_error await_session(coord_keeper *k, int64_t deadline_ns)
         if (e != COORD_OK || coord_session_state_now(k->current) < COORD_SESSION_EXPIRED)
             return e;
         if (now_ns() >= deadline_ns)
-            return no_session(k);
+            return keeper_no_session(k);
         if (now_ns() >= notice_ns) {
             char why[DETAIL_BYTES];
             (void)discover_explain(k->client, why);

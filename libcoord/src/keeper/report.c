@@ -52,6 +52,13 @@ void keeper_report(coord_keeper *k, coord_error error, const char *detail)
         (void)keeper_ref(k);
 }
 
+void keeper_report_path(coord_keeper *k, coord_error error, const char *path, const char *detail)
+{
+    char text[DETAIL_BYTES];
+    (void)snprintf(text, sizeof text, "%.80s: %.160s", path, detail);
+    keeper_report(k, error, text);
+}
+
 void coord_keeper_on_retry(coord_keeper *keeper, coord_retry_callback *callback, void *context)
 {
     if (keeper == NULL || client_is_inherited(keeper->client))

@@ -142,5 +142,9 @@ void watch_prompt(struct coord_watch *w);
 /* Reads the present state and registers c->result.watch from there. */
 coord_error present_open(struct call *c);
 void present_free(struct present *p);
+/* Observes the election at c->path (recipes/observe.c). With `reports_vacancy`, the first report
+ * also comes if nobody leads. */
+coord_error op_observe(struct call *c, coord_leader_callback *callback, void *context,
+                       bool reports_vacancy);
 
 #endif

@@ -360,18 +360,23 @@ static coord_error watch_from_present(struct call *c, coord_error e)
     return watch_register(c, o->watch, o->seen);
 }
 
+coord_error op_observe(struct call *c, coord_leader_callback *callback, void *context,
+                       bool reports_vacancy)
+{
+    c->result.observer = observer_new(c->session, check_strdup(c->path), callback, context);
+    c->result.observer->led = reports_vacancy;
+    call_then(c, started);
+    call_then(c, watch_from_present);
+    return leader_read(c);
+}
+
 static coord_error observe(struct call *c, coord_session *session, const char *path,
                            coord_leader_callback *callback, void *context, int64_t deadline_ms)
 {
     coord_error e = call_begin_path(c, session, path, deadline_ms);
     if (e != COORD_OK)
         return e;
-    if (callback == NULL)
-        return fail_null("callback");
-    c->result.observer = observer_new(session, check_strdup(c->path), callback, context);
-    call_then(c, started);
-    call_then(c, watch_from_present);
-    return leader_read(c);
+    return callback == NULL ? fail_null("callback") : op_observe(c, callback, context, false);
 }
 
 coord_error coord_observe(coord_session *session, const char *path, coord_leader_callback *callback,

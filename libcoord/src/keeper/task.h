@@ -1,0 +1,82 @@
+/* task.h - the tasks of a keeper: a followed node, an observed election, or a registration.
+ *
+ * In each session a task opens a watch. It then brings its node up to date, and does so again after
+ * each event that concerns it. A failed call is reported, and repeated after a pause. Nothing else
+ * sets a timer, so an idle task never wakes.
+ *
+ * keeper.mutex guards all fields. The functions here need it, and so do those of a kind.
+ *
+ * Invariant: a task has at most one call in flight, and keeps its session until that call ends. */
+#ifndef LIBCOORD_KEEPER_TASK_H
+#define LIBCOORD_KEEPER_TASK_H
+
+#include "libcoord/src/keeper/keeper.h"
+
+enum { KEEPER_TASKS_MAX = 1024 }; /* of one keeper; one more is COORD_ERR_QUOTA */
+
+/* Starts the work of `c`, which has begun in the task's session and has the task's path. */
+typedef coord_error task_begin(struct call *c, coord_task *t);
+/* Takes the result of that call. Returns COORD_OK, or an error if the call must be repeated. */
+typedef coord_error task_take(coord_task *t, const coord_result *result);
+
+struct task_step {
+    task_begin *begin;
+    task_take *take; /* NULL takes the result's error */
+};
+
+struct task_kind {
+    struct task_step open;   /* yields a watch or an observer */
+    struct task_step update; /* reads or writes the node; `begin` is NULL if there is no need */
+    struct task_step remove; /* deletes the node of `instance`, after coord_task_close */
+};
+
+struct coord_task {
+    uint32_t references;  /* the application's, one until it has ended, and one of a callback */
+    coord_keeper *keeper; /* counted */
+    struct list place;    /* in keeper->tasks, until it ends or the keeper closes */
+    const struct task_kind *kind;
+    char *path; /* owned; as the application gave it */
+    bool is_closed;
+    bool calls_back;   /* the application's callback runs */
+    coord_error error; /* why it is not current */
+    char detail[DETAIL_BYTES];
+
+    const struct task_step *step; /* in flight, or NULL */
+    int64_t pause_ms;             /* after the next failure */
+
+    /* These begin anew in each session. */
+    coord_session *session;    /* counted; NULL before the first */
+    coord_watch *watch;        /* owned, or NULL */
+    coord_observer *observer;  /* owned, or NULL */
+    bool is_due;               /* it needs an update, whatever the two revisions say */
+    uint64_t revision;         /* of the last update */
+    uint64_t changed_revision; /* of the last event that calls for an update */
+    uint64_t instance;         /* of the node that it has created, or 0 */
+
+    /* These belong to the kind. */
+    coord_view_callback *on_view;
+    coord_leader_callback *on_leader;
+    void *context;
+    char *bytes; /* owned: the value to register, or the sequencer that was reported last */
+    size_t length;
+    bool is_denied; /* the last report was that the election is hidden */
+    bool has_moved; /* to another session, since the last report */
+};
+
+/* Checks the arguments, and starts a task with the kind and the kind's fields of `from`. It copies
+ * `value`. The mutex is not held. */
+coord_error keeper_task_start(coord_keeper *k, const char *path, const coord_task *from,
+                              struct slice value, coord_task **ret_task);
+/* Opens a watch of the task's path for `c`, from now on. */
+coord_error keeper_task_watch(struct call *c, coord_task *t, uint32_t what,
+                              coord_watch_callback *callback);
+/* Asks for an update, unless the last one covers the event. The task may be freed afterwards. */
+void keeper_task_changed(coord_task *t, const coord_event *event);
+void keeper_task_set_error(coord_task *t, coord_error error, const char *detail);
+/* These two surround each callback of the application, and release the mutex for it. The first
+ * returns false if no callback may run. The task may be freed after the second, unless it is called
+ * from a task_take. */
+bool keeper_task_callback_begin(coord_task *t);
+void keeper_task_callback_end(coord_task *t);
+
+#endif
