@@ -1,11 +1,13 @@
 """Decides for Cell.lead whether to enter the election again."""
 
 import logging
+import time
 from typing import TYPE_CHECKING
 
 from . import _background, errors
 from ._claims import Claim
 from ._connection import PASSING
+from ._diagnosis import Diagnosis
 from ._locks import BaseLock
 
 if TYPE_CHECKING:
@@ -22,6 +24,7 @@ class Campaign:
     def __init__(self, cell: "BaseCell", path: str) -> None:
         self._cell, self._path = cell, path
         self._term: Claim | None = None
+        self._term_began = 0.0
         self._pause_s = 0.0
         self._is_over = False
 
@@ -32,7 +35,15 @@ class Campaign:
         return not (self._is_over or self._cell._closed)
 
     def begin_term(self, grant: BaseLock) -> None:
-        self._term, self._pause_s = grant._claim(), 0
+        self._term, self._term_began, self._pause_s = grant._claim(), time.monotonic(), 0
+
+    async def examine(self, raised: Exception) -> None:
+        """Ends the term as lost if an outage has made its work fail. A call can fail long before the lease is in
+        doubt, and in a short outage it never is."""
+        term = self._term
+        if term is not None and term.safe_ms() and await Diagnosis(term, self._term_began).is_loss(raised):
+            term.lose("the cell did not answer the work's call, or no longer confirms the leadership")
+            self._pause_s = PAUSE_S[0]
 
     def __enter__(self) -> None:
         self._term = None

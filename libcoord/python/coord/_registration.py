@@ -2,9 +2,10 @@
 
 import contextlib
 import logging
+import time
 from typing import TYPE_CHECKING, Any
 
-from . import _background, errors
+from . import _background, _unanswered, errors
 from ._connection import POLL_S
 from ._feeds import Events, Queue
 from ._native import lib
@@ -185,7 +186,7 @@ class BaseRegistration:
     async def _settle(self, value: bytes | None) -> None:
         """After a failure or an interrupt, the former value is wanted again."""
         keeping = self._keeping
-        former = keeping.wanted
+        former, began = keeping.wanted, time.monotonic()
         try:
             settled = keeping.want(value)
             if _background.is_current():  # a finalizer cannot wait for its own thread
@@ -198,7 +199,8 @@ class BaseRegistration:
                 raise errors.Timeout("the cell did not confirm the registration in time")
             if value is not None and keeping.error is not None:
                 raise keeping.error
-        except BaseException:
+        except BaseException as error:
+            _unanswered.note(error, keeping.connection.settings, began)
             if value is not None:
                 keeping.want(former)
             raise
