@@ -322,6 +322,17 @@ void mailbox_witness_start(coord_session *session, bool awaits_orphans)
         witness_start_late(session, awaits_orphans);
 }
 
+coord_error mailbox_check_arguments(coord_client *client, const char *path, const char *value,
+                                    size_t length)
+{
+    char *taken = NULL;
+    coord_error e = path_take(client, "path", path, &taken);
+    free(taken);
+    if (e != COORD_OK && e != COORD_ERR_UNAVAILABLE) /* the cell's name may not be known yet */
+        return e;
+    return check_content("value", value, length);
+}
+
 uint64_t mailbox_lapses_count(void *box)
 {
     const struct mailbox *m = enter(box);

@@ -70,6 +70,10 @@ uint64_t mailbox_witness_flag(void);
 /* Starts a witness for the session, unless it has one or is NULL. */
 void mailbox_witness_start(coord_session *session, bool awaits_orphans);
 
+/* Checks a path and a value as a call would. It needs no session. */
+coord_error mailbox_check_arguments(coord_client *client, const char *path, const char *value,
+                                    size_t length);
+
 /* Is higher in the child of a fork, also if Python's fork hooks did not run. */
 uint64_t mailbox_forks_count(void);
 

@@ -7,18 +7,18 @@ coord.aio has the same for asyncio, and coord.testing starts a cell for tests.""
 
 from . import aio
 from ._native import lib
-from ._sync import Cell, Feed, Grant, GrantEnded, Lock, Lost, Registration, Setting, Transaction, connect
-from ._values import (Change, Contender, Event, EventKind, Leader, Node, Sequencer, SessionState, Stat,
-                      Znode, text_of)
+from ._sync import Cell, Copy, Feed, Grant, GrantEnded, Lock, Lost, Registration, Setting, Transaction, connect
+from ._values import (Change, Contender, Event, EventKind, Leader, Node, NodeState, Sequencer, SessionState,
+                      Stat, Znode, text_of)
 from .errors import (BadGeneration, Cancelled, Deadlock, Ephemeral, Error, Expired, InstanceGone,
                      Internal, Invalid, Jeopardy, LockHeld, LockLost, MaybeApplied, NoNode, NoSpace,
                      NodeExists, NotEmpty, NotHeld, PermissionDenied, Quota, StaleSequencer,
                      Throttled, Timeout, TooLarge, Unavailable, Unsupported)
 
-__all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Contender", "Deadlock", "Ephemeral",
+__all__ = ["BadGeneration", "Cancelled", "Cell", "Change", "Contender", "Copy", "Deadlock", "Ephemeral",
            "Error", "Event", "EventKind", "Expired", "Feed", "Grant", "GrantEnded", "InstanceGone",
            "Internal", "Invalid", "Jeopardy", "Leader", "Lock", "LockHeld", "LockLost", "Lost",
-           "MaybeApplied", "NoNode", "NoSpace", "Node", "NodeExists", "NotEmpty", "NotHeld",
+           "MaybeApplied", "NoNode", "NoSpace", "Node", "NodeExists", "NodeState", "NotEmpty", "NotHeld",
            "PermissionDenied", "Quota", "Registration", "Sequencer", "SessionState", "Setting", "StaleSequencer",
            "Stat", "Throttled", "Timeout", "TooLarge", "Transaction", "Unavailable", "Unsupported",
            "Znode", "aio", "connect"]

@@ -14,7 +14,7 @@ SILENCE_S = 0.5  # a cell that takes longer to confirm the leadership counts as 
 _AMBIGUOUS = (errors.Timeout, errors.Unavailable, errors.Throttled, errors.StaleSequencer)
 
 
-def _chain(error: BaseException | None, seen: set[int]) -> Iterator[BaseException]:
+def chain(error: BaseException | None, seen: set[int]) -> Iterator[BaseException]:
     """Yields the error and each one that it wraps. A program can link its errors in a cycle."""
     while error is not None and id(error) not in seen:
         seen.add(id(error))
@@ -32,7 +32,7 @@ class Diagnosis:
     async def is_loss(self, raised: BaseException, outer: frozenset[int] = frozenset()) -> bool:
         """A group counts only if all of its errors do, so that it hides no error of the work's own."""
         seen = set(outer)
-        for error in _chain(raised, seen):
+        for error in chain(raised, seen):
             if isinstance(error, BaseExceptionGroup):
                 return all([await self.is_loss(member, frozenset(seen)) for member in error.exceptions])
             if await self._shows_loss(error):

@@ -189,6 +189,21 @@ def mark_as_async(method: Any) -> None:
         method._is_coroutine = marker
 
 
+def left_a_cancellation(group: BaseException, task: object) -> bool:
+    """Whether a TaskGroup has raised this error, and has left its own cancellation counted in the task.
+    Before Python 3.13 it does that if a child fails after the end of the block's body. Fallback: False;
+    lead() then takes that count for a cancellation of its task, and ends."""
+    traceback = group.__traceback__
+    while traceback is not None and traceback.tb_next is not None:
+        traceback = traceback.tb_next
+    if traceback is None or sys.version_info >= (3, 13) or not IS_ON:
+        return False
+    variables = traceback.tb_frame.f_locals
+    owner = variables.get("self")
+    return (isinstance(owner, asyncio.TaskGroup) and _private(owner, "_parent_task") is task
+            and _private(owner, "_parent_cancel_requested", False) and variables.get("et", True) is None)
+
+
 # ---- multiprocessing at the exit ----
 
 def has_workers() -> bool:

@@ -22,10 +22,12 @@ class Keeping:
     """A background job that brings the node to the wanted value, with one call at a time. No call
     is cancelled, so the outcome of each is known."""
 
-    def __init__(self, cell: "BaseCell", path: bytes) -> None:
+    def __init__(self, cell: "BaseCell", path: bytes, persists: bool) -> None:
         self.cell = cell  # it keeps its cell from being garbage-collected
         self.connection = cell._connected()
         self.path = path
+        self.persists = persists  # no caller waits for it, so it waits for a node of somebody else to go
+        self.is_taken = False  # by such a node, and `watch` has reported no deletion since
         self.wanted: bytes | None = None  # None: no node
         self.written: bytes | None = None
         self.session_id = self.instance = 0  # of what was written
@@ -39,7 +41,9 @@ class Keeping:
     def want(self, value: bytes | None) -> Mailbox:
         closed = self.connection.closed
         with mutex:
-            self.wanted, self.error = value, None
+            self.wanted = value
+            if value is None or not self.persists:  # else the cause lasts until a write succeeds
+                self.error = None
             if self.settled.is_sealed:
                 self.settled = Mailbox()
             settled = self.settled
@@ -60,7 +64,7 @@ class Keeping:
         """The value that was written, unless the node is gone. The caller holds the mutex."""
         while self.watch is not None and (letter := self.watch.take()):
             if letter.event.kind == lib.COORD_EVENT_DELETED:
-                self.deleted = letter.event.revision
+                self.deleted, self.is_taken = letter.event.revision, False
             elif letter.event.kind == lib.COORD_EVENT_RESYNC:
                 self.watch.end()
         if self.deleted > self.instance or self.session_id != self.connection.session_id():
@@ -77,13 +81,17 @@ class Keeping:
                     self._end_watch()
                     return self.settled.seal()
                 is_watched = self.watch is not None and not self.watch.is_sealed
-                is_done = wanted == present and is_watched
-                self.pause = self.watch if self.watch and is_done else Mailbox()
-                if is_done:
+                is_idle = is_watched and (wanted == present or self.is_taken)
+                self.pause = self.watch if self.watch and is_idle else Mailbox()
+                if wanted == present and self.persists:
+                    self.error = None
+                if is_idle:
                     self.settled.seal()
             try:
-                if is_done or not self.connection.session_id():
-                    await _background.wait(self.pause, None if is_done else POLL_S)
+                if is_idle or not self.connection.session_id():
+                    await _background.wait(self.pause, 0 if self.connection.closed else None)
+                elif wanted is not None and present is None and self.persists:
+                    await self._create(wanted)
                 elif wanted != present:
                     await self._write(wanted)
                 elif not await self._watch():
@@ -91,17 +99,35 @@ class Keeping:
             except (errors.Expired, errors.Cancelled):
                 await _background.wait(self.pause, POLL_S)
             except errors.Error as error:
-                errors.name_subject(error, self.path)
-                _background.log(logging.WARNING, "a registration has failed: %s", error)
+                self._report(error, "a registration has failed")
                 await self._retry_later(wanted, error, RETRY_S)
         if self.instance:
             self.connection.delete_early(self.path, self.instance)
         self._give_up()
 
-    async def _poll_later(self, wanted: bytes | None) -> None:
+    def _report(self, error: errors.Error, what: str) -> None:
+        errors.name_subject(error, self.path)
+        if not (self.persists and isinstance(self.error, type(error))):
+            _background.log(logging.WARNING, "%s: %s", what, error)
+
+    async def _create(self, value: bytes) -> None:
+        """If the path is taken, it opens a watch and tries again, so that no deletion is missed."""
+        is_watched, deleted = self.watch is not None and not self.watch.is_sealed, self.deleted
+        try:
+            return await self._write(value)
+        except errors.NodeExists as error:
+            self._report(error, "a registration waits for the node of somebody else to go")
+            self.error = error
+        if is_watched:
+            with mutex:
+                self.is_taken = self.deleted == deleted
+        elif not await self._open_watch():
+            await self._poll_later(value, self.error)
+
+    async def _poll_later(self, wanted: bytes | None, error: errors.Error | None = None) -> None:
         spare = self.connection.spare_watches
         spare.pollers_count += 1
-        await self._retry_later(wanted, None, spare.poll_interval())
+        await self._retry_later(wanted, error, spare.poll_interval())
         spare.pollers_count -= 1
 
     async def _retry_later(self, wanted: bytes | None, error: errors.Error | None, seconds: float) -> None:
@@ -133,15 +159,16 @@ class Keeping:
             node = await self._call(lib.coord_set_async, value, len(value), options.c)
         with mutex:
             (self.session_id, self.instance), self.written, self.error = node, value, None
+            self.is_taken = False
 
     def _end_watch(self) -> None:
         with mutex:
             if self.watch is not None:
                 self.watch.end()
-            self.watch = None
+            self.watch, self.is_taken = None, False
 
-    async def _watch(self) -> bool:
-        """Watches the node, and checks that it is still there. False: no watch is spare."""
+    async def _open_watch(self) -> bool:
+        """Returns False if no watch is spare."""
         self._end_watch()
         watch: Queue[Event] = Queue(self.connection)
         spare = self.connection.spare_watches
@@ -154,6 +181,11 @@ class Keeping:
                     spare.opening_count -= 1
                 spare.add(watch)
                 self.watch = watch
+        return self.watch is not None
+
+    async def _watch(self) -> bool:
+        """Watches the node, and checks that it is still there. False: no watch is spare."""
+        await self._open_watch()
         with contextlib.suppress(errors.NoNode):
             if await self._call(lib.coord_stat_get_async) == (self.session_id, self.instance):
                 return self.watch is not None
@@ -162,9 +194,15 @@ class Keeping:
 
 
 class BaseRegistration:
-    def __init__(self, cell: "BaseCell", path: str, value: Data) -> None:
-        self._keeping = Keeping(cell, c_text(path, "path"))
-        self._first: bytes | None = c_data(value)  # until it is opened
+    def __init__(self, cell: "BaseCell", path: str, value: Data, background: bool = False) -> None:
+        self._keeping = Keeping(cell, c_text(path, "path"), background)
+        self._first: bytes | None = None if background else c_data(value)  # until it is opened
+        if background:
+            self._want(c_data(value))
+
+    def _want(self, value: bytes) -> None:
+        self._keeping.connection.check_arguments(self._keeping.path, value)
+        self._keeping.want(value)
 
     @property
     def registered(self) -> bool:
@@ -216,6 +254,8 @@ class BaseRegistration:
         """Replaces the value, also for later sessions."""
         if self._keeping.wanted is None:
             raise errors.Invalid("the registration is not open")
+        if self._keeping.persists:
+            return self._want(c_data(value))
         await self._settle(c_data(value))
 
     async def _close(self) -> None:

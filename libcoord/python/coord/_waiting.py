@@ -12,6 +12,7 @@ import itertools
 import math
 import os
 import sys
+import threading
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
@@ -23,7 +24,8 @@ from ._native import ffi, lib
 P = ParamSpec("P")
 R = TypeVar("R")
 
-SLICE_MS = 1000  # of a thread's wait; a signal that arrives just before it is handled after it
+SLICE_MS = 1000  # of the main thread's wait; a signal that arrives just before it is handled after it
+LONG_SLICE_MS = 3600_000  # of other threads, which run no signal handlers
 
 mutex: Any = _introspection.Mutex()  # a finalizer or a signal handler may enter it again
 holds_mutex = _introspection.ownership_test(mutex)
@@ -136,13 +138,14 @@ def left_until(end: float, least: float = 0) -> float | None:
 
 
 async def wait_in_thread(mailbox: Mailbox, timeout: float | None) -> None:
+    slice_ms = SLICE_MS if threading.get_ident() == threading.main_thread().ident else LONG_SLICE_MS
     if timeout is None:
-        while not without_mutex(wait_for_mailbox, mailbox.name, SLICE_MS):
+        while not without_mutex(wait_for_mailbox, mailbox.name, slice_ms):
             pass
         return
     end = end_of(timeout)
     while (left := end - time.monotonic()) > 0:
-        if without_mutex(wait_for_mailbox, mailbox.name, math.ceil(min(1000 * left, SLICE_MS))):
+        if without_mutex(wait_for_mailbox, mailbox.name, math.ceil(min(1000 * left, slice_ms))):
             return
 
 
