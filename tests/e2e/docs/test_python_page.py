@@ -37,7 +37,8 @@ class Python(manual.Page):
 
     def test_its_programs_run(self):
         names = []
-        for number, block in enumerate(PROGRAMS):
+        reference = [block for block in manual.blocks("reference/python.md") if block.language == "python"]
+        for number, block in enumerate(reference + PROGRAMS):
             names.append(f"test_{number}.py")
             (self.folder / names[-1]).write_text(block.text)
             runner = ["-m", "pytest", "-q"] if block.heading == "Tests" else ["-W", "error"]

@@ -1,0 +1,34 @@
+#!/usr/bin/python3
+"""The ways in which docs/examples/service.py ends, and what it prints before."""
+
+import signal
+import sys
+
+from support import cell, package
+
+
+class Service(package.WithCell):
+    def start(self, *arguments):
+        command = [sys.executable, cell.ROOT + "/docs/examples/service.py", *arguments]
+        return self.enterContext(cell.Running(command, env=package.environment(self.cell)))
+
+    def test_term_and_int_resign_and_deregister(self):
+        self.cell.ok("put", "--parents", "/service/config", "blue")
+        for number in signal.SIGTERM, signal.SIGINT:
+            copy, wanted = self.start("a", "here:1"), {"config blue", "members a=here:1", "leader here:1"}
+            cell.until(lambda: wanted <= set(copy.lines()) and "checkpoint" in copy.lines()[-1], 20, "it leads")
+            copy.signal(number)
+            self.ends_well(copy)
+            self.assertEqual((self.cell.lock("/service/leader"), self.cell.ok("ls", "/service/members")), (None, ""))
+
+    def test_a_bad_argument_or_checkpoint_is_named(self):
+        self.cell.ok("put", "--parents", "/service/checkpoint", "no number")
+        self.addCleanup(self.cell.ok, "rm", "/service/checkpoint")
+        for name, status, complaint in ("a/b", 2, "usage"), ("..", 1, "has a component"), ("a", 1, "no number"):
+            copy = self.start(name, "here:1")
+            self.assertEqual(copy.wait(), status)
+            self.assertIn(complaint, copy.complained())
+
+
+if __name__ == "__main__":
+    cell.main()
