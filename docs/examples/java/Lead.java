@@ -1,7 +1,9 @@
 import coord.Cell;
+import coord.Condition;
 import coord.CoordException;
 import coord.Grant;
 import java.time.Duration;
+import java.time.Instant;
 
 public class Lead {
 
@@ -10,7 +12,7 @@ public class Lead {
     // Without this, the successor would wait for the lease to end.
     Runtime.getRuntime().addShutdownHook(new Thread(cell::close));
     try {
-      cell.lead("/scheduler/leader", "10.0.0.7:8080", Lead::schedule);
+      cell.lead("/scheduler/leader", "10.0.0.7:8080", grant -> schedule(cell, grant));
     } catch (CoordException e) {
       if (!e.code().equals(CoordException.CLOSED)) {
         throw e;
@@ -18,9 +20,14 @@ public class Lead {
     }
   }
 
-  static void schedule(Grant grant) throws InterruptedException {
+  static void schedule(Cell cell, Grant grant) throws InterruptedException {
     do {
-      System.out.println("leading with the token " + grant.token());
+      try {
+        cell.put("/scheduler/last-run", Instant.now().toString(), Condition.ifHeld(grant));
+        System.out.println("leading with the token " + grant.token());
+      } catch (CoordException e) {
+        System.err.println(e);
+      }
     } while (!grant.awaitLoss(Duration.ofSeconds(1)));
   }
 }

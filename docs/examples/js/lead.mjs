@@ -6,7 +6,13 @@ for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => shutdown.abor
 
 async function schedule(grant) {
   for (;;) {
-    console.log("leading with the token", grant.token);
+    const now = new Date().toISOString();
+    try {
+      await cell.put("/scheduler/last-run", now, { ifHeld: grant, signal: grant.signal });
+      console.log("leading with the token", grant.token);
+    } catch (error) {
+      console.error(error.message);
+    }
     await sleep(1000, undefined, { signal: grant.signal });
   }
 }

@@ -130,14 +130,29 @@ class Leader(Example):
 
     def works(self):
         known = len(self.lines())
-        until(lambda: len(self.lines()) > known, "a copy leads")
+        until(lambda: len(self.lines()) > known or self.copy.process.poll() is not None, "a copy leads")
+        assert self.copy.process.poll() is None, self.copy.complained()
 
     def check_order(self):
         tokens = [int(re.search(r"(?:token |:x:)(\d+)", line)[1]) for line in self.lines()]
         assert tokens == sorted(tokens) and len(set(tokens)) >= 3, tokens
 
 
-class Python(Leader):
+class Writer(Leader):
+    """A leader that writes under its fence, and prints a line after each write."""
+
+    node = "/scheduler/last-run"
+
+    def generation(self):
+        return self.cell.json("stat", self.node)["content_generation"]
+
+    def works(self):
+        super().works()
+        known = self.generation()
+        until(lambda: self.generation() > known, "a copy writes")
+
+
+class Python(Writer):
     status_at_term = -signal.SIGTERM
 
     def build(self):
@@ -145,7 +160,7 @@ class Python(Leader):
         return [sys.executable, "-u", "-c", program.replace("range(3)", "range(10**9)")]
 
 
-class BehindGateway(Leader):
+class BehindGateway(Writer):
     def start(self, endpoints):
         gateway = gateways.Gateway(self.cell, "--no-token", "--endpoints", endpoints)
         gateway.start()
