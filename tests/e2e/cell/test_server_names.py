@@ -91,8 +91,8 @@ class Names(unittest.TestCase):
             gamma = c.server(3)
             if c.leading() is not gamma:
                 c.move_leader(3)
-            gamma.pause()
             self.hosts.write_text(HOSTS + "127.0.0.23 gamma\n")
+            gamma.pause()
             c.power_off(gamma)
             gamma.start(*c.arguments(3), "--listen", f"127.0.0.13:{PORT}")
             memory_cell.says(gamma, "gives seat 3 to gamma")
