@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 SUPPORT = "tests/e2e/support"
 # Code that opens a page, an example or a public header. The copy has those of the earlier release.
-READS_OLD_FILES = re.compile(r'ROOT\b.*(docs|libcoord/include)|"docs/|README\.md')
+READS_OLD_FILES = re.compile(r'ROOT\b.*(docs|libcoord/include)|"docs/|"[./]*README\.md')
 
 
 def _imported_names(file: pathlib.Path) -> Iterator[str]:
