@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Writes tests/state/hashes/recorded.txt. This tree only makes the logs; the state machines of the releases apply them.
-All releases that know a level must agree on it.
+Of the releases whose programs the tests run, all that know a level must agree on it.
 
     cmake --build --preset test --target state-log && tests/e2e/release/hashes.py"""
 
@@ -43,7 +43,7 @@ def of_the_releases() -> str:
     with tempfile.TemporaryDirectory() as name:
         top = pathlib.Path(name)
         shutil.copytree(RECORDED.parent, top / FOLDER)
-        programs = {old: build_replay(old, top) for old in release.ALL}
+        programs = {old: build_replay(old, top) for old in release.SERVED}
         text = HEAD
         for level in range(1, release.LAST.level + 1):
             for seed in SEEDS:

@@ -10,6 +10,8 @@ release left behind stays what it is.
     seats/       from 0.4 on: seats on disk with a transient lock, a semaphore and SASL ACLs
     setup/       from 0.5 on: the folders of `coordctl setup`, and the members that ran with them
 
+records.py stores what the release's gateway and scheduled jobs wrote.
+
     tests/e2e/release/make.py VERSION"""
 
 import contextlib

@@ -1,5 +1,6 @@
-/* no_birth_times.c - preloaded by make.py: the file system seems to keep no birth times. The
- * unpacked directories then count as the originals, and not as copies that wait for a recovery. */
+/* no_birth_times.c - preloaded by make.py and records.py: the file system seems to keep no birth
+ * times. The unpacked directories then count as the originals, and not as copies that wait for a
+ * recovery. */
 #define _GNU_SOURCE
 #include <sys/stat.h>
 #include <sys/syscall.h>

@@ -25,11 +25,11 @@ JVM = tuple("-J" + option for option in clients.SHORT_LIVED_JVM)
 
 
 class Client:
-    OLD = release.V0_9
+    OLD = release.LAST
 
     def setUp(self):
         """`top` has the release's programs and tests, and this tree's libraries."""
-        self.OLD.build()
+        self.OLD.fetch_sources()
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coord-clients-")))
         for folder in "tests/e2e/support", "tests/e2e/clients", "docs/examples":
             shutil.copytree(f"{self.OLD.tree}/{folder}", self.top / folder)
@@ -132,7 +132,7 @@ class JavaScript(Client, unittest.TestCase):
                 self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
 
 
-@cell.full_only  # all that 0.6 to 0.8 declared is also in 0.9
+@cell.full_only  # all that 0.6 to 0.9 declared is also in the last release
 class GoOf06(Go):
     OLD = release.V0_6
 
@@ -175,6 +175,21 @@ class JavaOf08(Java):
 @cell.full_only
 class JavaScriptOf08(JavaScript):
     OLD = release.V0_8
+
+
+@cell.full_only
+class GoOf09(Go):
+    OLD = release.V0_9
+
+
+@cell.full_only
+class JavaOf09(Java):
+    OLD = release.V0_9
+
+
+@cell.full_only
+class JavaScriptOf09(JavaScript):
+    OLD = release.V0_9
 
 
 if __name__ == "__main__":

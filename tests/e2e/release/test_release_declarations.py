@@ -151,7 +151,7 @@ class Declarations(unittest.TestCase):
     def test_settings_of_the_unit_for_services(self):
         self.compare(elect_settings, release.LAST)
 
-    @cell.full_only  # it builds the state machine of each release
+    @cell.full_only  # it builds the state machines of the releases
     def test_the_recorded_state_hashes_are_those_of_the_released_code(self):
         self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_releases(), "run tests/e2e/release/hashes.py")
 

@@ -1,29 +1,73 @@
 #!/usr/bin/python3
-"""The programs of releases 0.8 and 0.9 and of this tree read each other's records of scheduled jobs."""
+"""This tree continues the records of scheduled jobs that the releases since 0.8 wrote, and writes what they read."""
 
+import json
+import re
 import sys
 from datetime import UTC, datetime, timedelta
 
 from support import cell, release
 from support.schedules import PRINT_TICK, Scene
+import records
 
 MEMBERS = ["tick", "called", "finished", "host"]
 DAY = timedelta(days=1)
-PYTHON = """import coord, datetime, sys
-with coord.connect() as cell:
-    cell.once(sys.argv[1], datetime.datetime.fromisoformat(sys.argv[2]), lambda grant: print(grant.tick))"""
 
 
-class Records(Scene):
+class Stored(Scene):
+    """The clock is set to the time at which the old program was called."""
+
+    def each_record(self):
+        """Yields the option that makes the same call, and the record."""
+        for old in release.ALL[release.ALL.index(release.V0_8) :]:
+            calls = json.loads(records.jobs_file(old).read_bytes())
+            self.assertGreaterEqual(len(calls), 3)
+            for call in calls:
+                print(old.version, call["program"], call["option"])
+                self.setUp()
+                self.called = datetime.fromisoformat(json.loads(call["record"])["called"])
+                self.daily = records.daily_at(self.called)
+                self.set_clock(self.called)
+                yield call["option"], call["record"]
+
+    def test_this_tree_continues_an_old_record(self):
+        for option, text in self.each_record():
+            self.cell.ok("put", "--parents", self.path, text)
+            written = json.loads(text)
+            self.assertEqual(self.listed()["last_success"]["host"], written["host"])
+            self.assertEqual((self.ran(option), self.ran(self.daily), self.state()), ("", "", "ok"))
+            self.assertLessEqual(written.items(), self.record().items())
+            self.assertTrue(self.ran(self.daily, at=self.called + DAY))
+
+    def test_this_tree_writes_each_member_of_an_old_record_in_its_place_and_form(self):
+        for option, text in self.each_record():
+            self.assertTrue(self.ran(option))
+            written, now = json.loads(text), self.record()
+            self.assertEqual(now["tick"], written["tick"])
+            self.assertEqual(form(now)[: len(form(written))], form(written))
+
+
+def form(record):
+    """Returns the names of the members in their order, each with the form of its value."""
+
+    def of(name, value):
+        if isinstance(value, dict):
+            return form(value)
+        return "text" if name == "host" else re.sub(r"\d+", "N", json.dumps(value))
+
+    return [(name, of(name, value)) for name, value in record.items()]
+
+
+class LastRelease(Scene):
     """The old programs have the real clock, so the daily schedule has its tick in the minute before the test."""
 
-    OLD = release.V0_8
+    OLD = release.LAST
 
     def setUp(self):
-        self.OLD.build("coordctl", "libcoord/python/all")
+        self.OLD.build()
         super().setUp()
         self.tick = datetime.now(UTC).replace(second=0, microsecond=0)
-        self.daily = f"--once-at={self.tick.minute} {self.tick.hour} * * *"
+        self.daily = records.daily_at(self.tick)
         self.set_clock(datetime.now())
 
     def prints(self, *command):
@@ -38,7 +82,7 @@ class Records(Scene):
         return self.old_call("--once-per=1d")
 
     def old_python(self):
-        return self.prints(sys.executable, "-B", "-c", PYTHON, self.path, self.tick.isoformat())
+        return self.prints(sys.executable, "-B", "-c", records.PYTHON, self.path, self.tick.isoformat())
 
     def test_this_tree_continues_an_old_record(self):
         for old in self.old_coordctl, self.old_python:
@@ -71,10 +115,6 @@ class Records(Scene):
             self.assertTrue(self.ran(self.daily, at=self.tick - DAY))
             self.assertTrue(self.ran(option, at=self.tick))
             self.assertEqual((list(self.record()), self.old_call(option)), (MEMBERS, False))
-
-
-class RecordsOf09(Records):
-    OLD = release.V0_9
 
     def old_listing(self):
         return cell.run([self.OLD.coordctl, "job", "ls", self.path], env=self.environment).stdout

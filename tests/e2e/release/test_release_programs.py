@@ -203,12 +203,12 @@ def options(text):
     return set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", text))
 
 
-class Interfaces:
-    """What can be seen without a cell. COUNTS prove that the patterns miss nothing."""
+class Headers:
+    """What a release's sources declare. COUNTS prove that the patterns miss nothing."""
 
     @classmethod
     def setUpClass(cls):
-        cls.OLD.build()
+        cls.OLD.fetch_sources()
         headers = sorted(glob.glob(cls.OLD.include + "/coord/*.h"))
         cls.header = re.sub(r"/\*.*?\*/", "", "".join(map(read, headers)), flags=re.S)
         cls.top = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-release-"))
@@ -261,6 +261,23 @@ class Interfaces:
             else:
                 self.assertEqual(now[name], found, name)
 
+    def test_each_exit_code_of_a_server_means_what_it_did(self):
+        folder = "main" if self.OLD.level < 4 else "daemon"
+        codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
+                 for top, header in ((self.OLD.tree, f"coordd/{folder}/exit_codes.h"),
+                                     (cell.ROOT, "coordd/daemon/exit_codes.h"))]
+        self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
+        self.assertEqual(codes[1], {**codes[1], **codes[0]})
+
+
+class Interfaces(Headers):
+    """Also what its programs show without a cell."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.OLD.build()
+
     def test_the_library_has_each_symbol(self):
         def symbols(folder):
             listed = cell.run(["nm", "-D", "--defined-only", "--with-symbol-versions",
@@ -287,14 +304,6 @@ class Interfaces:
         before, now = helped(self.OLD.coordd, "--help"), helped(cell.COORDD, "--help")
         self.assertEqual(len(options(before)), self.COUNTS["options"])
         self.assertEqual(options(before) - options(now), set())
-
-    def test_each_exit_code_of_a_server_means_what_it_did(self):
-        folder = "main" if self.OLD.level < 4 else "daemon"
-        codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
-                 for top, header in ((self.OLD.tree, f"coordd/{folder}/exit_codes.h"),
-                                     (cell.ROOT, "coordd/daemon/exit_codes.h"))]
-        self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
-        self.assertEqual(codes[1], {**codes[1], **codes[0]})
 
 
 class InterfacesOf01(Interfaces, unittest.TestCase):
@@ -331,27 +340,30 @@ class InterfacesOf05(InterfacesOf03):
     COUNTS = {"functions": 196, "commands": 69, "options": 59, "exit codes": 20}
 
 
-@cell.full_only  # all that 0.6 to 0.8 declared is also in 0.9
-class InterfacesOf06(InterfacesOf03):
+class HeadersOf06(Headers, unittest.TestCase):
     OLD = release.V0_6
-    COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
+    COUNTS = {"functions": 197, "exit codes": 20}
 
 
-@cell.full_only
-class InterfacesOf07(InterfacesOf03):
+class HeadersOf07(Headers, unittest.TestCase):
     OLD = release.V0_7
-    COUNTS = {"functions": 197, "commands": 70, "options": 61, "exit codes": 20}
+    COUNTS = {"functions": 197, "exit codes": 20}
 
 
-@cell.full_only
-class InterfacesOf08(InterfacesOf03):
+class HeadersOf08(Headers, unittest.TestCase):
     OLD = release.V0_8
-    COUNTS = {"functions": 203, "commands": 70, "options": 61, "exit codes": 20}
+    COUNTS = {"functions": 203, "exit codes": 20}
 
 
-class InterfacesOf09(InterfacesOf03):
+class HeadersOf09(Headers, unittest.TestCase):
     OLD = release.V0_9
-    COUNTS = {"functions": 205, "commands": 72, "options": 61, "exit codes": 20}
+    COUNTS = {"functions": 205, "exit codes": 20}
+
+
+class InterfacesOf010(InterfacesOf03):
+    """It passed these tests against 0.6 to 0.9, so it has all their symbols, options and metrics."""
+    OLD = release.V0_10
+    COUNTS = {"functions": 214, "commands": 73, "options": 61, "exit codes": 20}
 
 
 class Programs:
@@ -458,33 +470,18 @@ class ProgramsOf03(Programs, unittest.TestCase):
     PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
 
 
-@cell.full_only  # the programs of 0.3 and 0.9 are enough for the long tier
+@cell.full_only  # the programs of 0.3 and of the last release are enough for the long tier
 class ProgramsOf04(ProgramsOf03):
     OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
 
 
-@cell.full_only  # 0.9 has the same feature level, and all these commands
+@cell.full_only  # the last release has the same feature level, and all these commands
 class ProgramsOf05(ProgramsOf03):
     OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
 
 
-@cell.full_only
-class ProgramsOf06(ProgramsOf03):
-    OLD, COMMANDS = release.V0_6, ProgramsOf05.COMMANDS + COMMANDS_0_6
-
-
-@cell.full_only
-class ProgramsOf07(ProgramsOf03):
-    OLD, COMMANDS = release.V0_7, ProgramsOf06.COMMANDS
-
-
-@cell.full_only
-class ProgramsOf08(ProgramsOf03):
-    OLD, COMMANDS = release.V0_8, ProgramsOf06.COMMANDS
-
-
-class ProgramsOf09(ProgramsOf03):
-    OLD, COMMANDS = release.V0_9, ProgramsOf06.COMMANDS
+class ProgramsOfLast(ProgramsOf03):
+    OLD, COMMANDS = release.LAST, ProgramsOf05.COMMANDS + COMMANDS_0_6
 
 
 if __name__ == "__main__":

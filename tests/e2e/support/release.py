@@ -4,7 +4,7 @@ build/releases.
 
     tests/e2e/support/release.py [VERSION...]    builds them, if they are not there; says where they are
 
-Without a version, it builds the releases whose servers the tests run.
+Without a version, it builds the releases whose programs the tests run.
 
 Data that they stored is in tests/e2e/release, for clones whose history does not reach back."""
 
@@ -27,7 +27,8 @@ ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirnam
 # By format or kind: where the members of a stored cell expect each other.
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
                 "several": range(9481, 9484), "byzantine": range(9484, 9489), 5: range(9489, 9492),
-                "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501)}
+                "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501),
+                "gateway": range(9501, 9502)}
 COMMITS = dict(line.split() for line in pathlib.Path(ROOT, "tools/release/releases.txt").read_text("ascii").splitlines()
                if line and not line.startswith("#"))
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
@@ -156,11 +157,12 @@ V0_6 = Release("0.6", formats=(6,))
 V0_7 = Release("0.7", formats=(6,))
 V0_8 = Release("0.8", formats=(6,))
 V0_9 = Release("0.9", formats=(6,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9)
+V0_10 = Release("0.10", formats=(6,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10)
 LAST = ALL[-1]
-# Only `tests/run all` runs the servers of every release. The long tier takes each release that added a
-# feature level, and the last one. It builds only single programs of the others.
-SERVED = ALL if os.environ.get("COORD_TEST_FULL") == "1" else (V0_1, V0_2, V0_3, V0_4, V0_5, LAST)
+# The tests run the programs of each release that added a feature level, and of the last one. Of the
+# others, they read only the sources and what the programs have stored.
+SERVED = (V0_1, V0_2, V0_3, V0_4, V0_5, LAST)
 
 # Tests that need just one old program take the oldest.
 COORDD, COORDCTL = V0_1.coordd, V0_1.coordctl
@@ -179,10 +181,10 @@ def main(versions: list[str]) -> None:
             print(old.bin)
 
 
-def unpack(test, old):
-    """A fresh copy of what that release stored (release/make.py)."""
+def unpack(test, old, path=None):
+    """A fresh copy of what that release stored (release/make.py), or of its archive at `path`."""
     top = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="coord-e2e-")))
-    with tarfile.open(old.stored) as archive:
+    with tarfile.open(path or old.stored) as archive:
         archive.extractall(top)
     return top
 
