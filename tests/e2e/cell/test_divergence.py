@@ -6,6 +6,7 @@ all of them stop."""
 
 import contextlib
 import json
+import re
 import sqlite3
 import struct
 import unittest
@@ -148,30 +149,30 @@ class Divergence(unittest.TestCase):
 
 class Hash(unittest.TestCase):
     def test_hash_says_who_differs(self):
-        with cell.Cell(members=3, options=SETTINGS) as own:
+        """An idle cell compares nothing, so only `hash` can find the wrong member. Each slot is
+        checkpointed, so that member does not replay an earlier comparison either."""
+        settings = (*cell.STEADY, "--checkpoint-slots", "1")
+        with cell.Cell(members=3, options=settings) as own:
             own.ok("put", "/said", "the truth")
-            own.write("/w", 150)
             own.wait_agree()
-            # Of three that run, nobody can say so through the log before something happens.
-            def agreed():
-                return own.json("hash")["result"] == "agree"
-            cell.until(agreed, 20, "all agree")
-            members = own.json("hash")["members"]
-            self.assertFalse(any(m["differs"] or m["quarantined"] for m in members))
+
+            def is_idle():  # the last entry only closes the comparison of the one before it
+                return all(m["compared_by_log"] == m["applied"] - 1 for m in own.json("hash")["members"])
+            cell.until(is_idle, FOUND_S, "the members have compared all that happened")
+            found = own.json("hash")
+            self.assertEqual(found["result"], "agree")
+            self.assertFalse(any(m["differs"] or m["quarantined"] for m in found["members"]))
             lame = own.followers()[0]
             self.assertEqual(lame.stop(), 0)
             forge(lame.directory, b"the truth", b"a falsehood")
-            lame.start(*SETTINGS)
+            lame.start(*settings)
 
             def differs():
                 done = own.ctl("--deadline", "1s", "hash")
-                if QUARANTINED in lame.said():
-                    return "found by themselves"
                 return done.returncode == 1 and done.stdout
             said = cell.until(differs, 20, "it differs")
-            if said != "found by themselves":
-                self.assertRegex(said, rf"(?m)^{lame.id} .*  DIFFERS ")
-                self.assertIn("DIFFER  at ", said)
+            self.assertEqual(re.findall(r"(?m)^(\d+) .*  DIFFERS ", said), [str(lame.id)], said)
+            self.assertIn("DIFFER  at ", said)
 
 
 if __name__ == "__main__":
