@@ -17,7 +17,7 @@ def install() -> list[str]:
     if stamp.exists() and stamp.read_bytes() == wanted:
         return []
     if not shutil.which("npm"):
-        return ["npm: is missing; run tools/dev/install-deps long"]
+        return ["npm: is missing; run tools/dev/install-deps languages"]
     done = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"], cwd=NPM,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", check=False)
     if done.returncode != 0:

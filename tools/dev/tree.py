@@ -6,6 +6,7 @@ its test can point it at a tree with something wrong in it.
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,8 +17,21 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 PATH_WITH_DEBIAN_GO = "/usr/lib/go/bin:" + os.environ.get("PATH", os.defpath)
 
 
+def install(packages: str, *commands: str) -> None:
+    """Installs that set of install-deps if a command is missing. Ends the program if it is still missing then."""
+    def missing() -> list[str]:
+        return [command for command in commands if not shutil.which(command, path=PATH_WITH_DEBIAN_GO)]
+
+    if missing():
+        subprocess.run([os.path.join(HERE, "install-deps"), packages], check=False)
+    if missing():
+        sys.exit(f"{os.path.basename(sys.argv[0])}: cannot find {', '.join(missing())}; "
+                 f"install the packages that `tools/dev/install-deps --list {packages}` names")
+
+
 def files(root, suffixes=None):
     """Paths below root, sorted: tracked and new ones, no links, none that git ignores."""
+    install("test", "git")
     git = ["git", "-C", root]
     with tempfile.TemporaryDirectory() as empty:
         if not os.path.exists(os.path.join(root, ".git")):  # an unpacked archive
