@@ -3,8 +3,11 @@
     passed: FILE.TEST
     skipped: CLASS.TEST: REASON
     N passed, N failed, N skipped
+
+Besides unittest's arguments, it takes `--without WORD`, which leaves out the tests whose CLASS.TEST contains the word.
 """
 
+import argparse
 import inspect
 import json
 import os
@@ -80,18 +83,23 @@ def main(skip: str = "") -> NoReturn:
     """With a reason in `skip`, no test runs, and each counts as skipped."""
     report = os.environ.pop(REPORT, None)
     ids: dict[str, str] = {}
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("--without", action="append", default=[])
+    options, arguments = parser.parse_known_args()
 
     class Runner(unittest.TextTestRunner):
         def run(self, test: Any) -> Any:
-            ids.update((name_of(each), each.id()) for each in tests_in(test))
-            skipped = {each: reason for each in tests_in(test) if (reason := skip or _lack(each))}
-            ready = unittest.TestSuite(each for each in tests_in(test) if each not in skipped)
+            chosen = [each for each in tests_in(test) if not any(word in name_of(each) for word in options.without)]
+            ids.update((name_of(each), each.id()) for each in chosen)
+            skipped = {each: reason for each in chosen if (reason := skip or _lack(each))}
+            ready = unittest.TestSuite(each for each in chosen if each not in skipped)
             test._tests.clear()  # a suite frees each test after its run, unless another suite still has it
             result = super().run(ready)
             result.skipped += skipped.items()
             return result
 
-    result = cast(_Result, unittest.main(exit=False, testRunner=Runner(verbosity=2, resultclass=_Result)).result)
+    runner = Runner(verbosity=2, resultclass=_Result)
+    result = cast(_Result, unittest.main(argv=[sys.argv[0], *arguments], exit=False, testRunner=runner).result)
     if report:
         with open(report, "w", encoding="utf-8") as file:
             json.dump({name: outcome_of(test_id, result) for name, test_id in ids.items()}, file)
