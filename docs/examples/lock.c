@@ -4,17 +4,16 @@
 
 int main(int argc, char **argv)
 {
-    coord_client *client;
-    coord_session *session;
+    coord_keeper *keeper = NULL;
     coord_lock *lock;
     if (argc != 4) {
         fprintf(stderr, "usage: lock ENDPOINTS FILE LINE\n");
         return 2;
     }
-    if (coord_client_open(argv[1], NULL, &client) != COORD_OK ||
-        coord_session_open(client, NULL, &session) != COORD_OK ||
-        coord_lock_path(session, "/demo/lock", NULL, 30000, &lock) != COORD_OK) {
+    if (coord_keeper_connect(argv[1], NULL, NULL, &keeper) != COORD_OK ||
+        coord_keeper_lock(keeper, "/demo/lock", NULL, 30000, &lock) != COORD_OK) {
         fprintf(stderr, "no lock: %s\n", coord_error_detail());
+        coord_keeper_close(keeper, 5000);
         return 1;
     }
     printf("we hold %s, for %lld ms at least\n", coord_lock_sequencer(lock),
@@ -27,7 +26,6 @@ int main(int argc, char **argv)
     if (!done)
         fprintf(stderr, "%s: nothing was added\n", argv[2]);
     coord_unlock(lock, 5000);
-    coord_session_close(session, 5000);
-    coord_client_close(client);
+    coord_keeper_close(keeper, 5000);
     return done ? 0 : 1;
 }

@@ -40,24 +40,14 @@ static void serve(int listener)
     }
 }
 
-/* Announces the address once in each session. After a crash, that fails until the lease of the
- * previous process has ended. */
 static void announce(coord_keeper *keeper, int port)
 {
-    static uint64_t announced_in;
-    coord_session *session;
-    coord_write_options ephemeral = COORD_WRITE_OPTIONS_INIT;
-    ephemeral.flags = COORD_CREATE | COORD_EPHEMERAL | COORD_PARENTS;
     char address[32];
     size_t length = (size_t)snprintf(address, sizeof address, "127.0.0.1:%d", port);
-    if (coord_keeper_borrow(keeper, 500, &session) != COORD_OK)
+    if (coord_keeper_register(keeper, "/demo/server", address, length, NULL) == COORD_OK)
         return;
-    if (coord_session_id(session) == announced_in ||
-        coord_set(session, "/demo/server", address, length, &ephemeral, 2000, NULL) == COORD_OK)
-        announced_in = coord_session_id(session);
-    else
-        fprintf(stderr, "prefork: not announced yet: %s\n", coord_error_detail());
-    coord_keeper_return(session);
+    fprintf(stderr, "prefork: %s\n", coord_error_detail());
+    exit(1);
 }
 
 static bool start_worker(int listener)
@@ -89,13 +79,13 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
 
     coord_keeper *keeper = connect_or_exit();
+    announce(keeper, ntohs(at.sin_port));
     int workers = 0;
     do {
         while (waitpid(-1, NULL, WNOHANG) > 0)
             workers--;
         while (workers < WORKERS && start_worker(listener))
             workers++;
-        announce(keeper, ntohs(at.sin_port));
     } while (sigtimedwait(&ends, NULL, &(struct timespec){.tv_sec = 1}) < 0);
     coord_keeper_close(keeper, 2000);
     return 0;

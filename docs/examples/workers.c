@@ -97,6 +97,7 @@ int main(void)
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);
+    sigaddset(&ends, SIGINT);
     sigprocmask(SIG_BLOCK, &ends, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
     check(coord_client_open_loop(NULL, NULL, &client));

@@ -201,13 +201,13 @@ static coord_error follow_members(coord_keeper *keeper)
     return coord_keeper_follow(keeper, "/members", print_members, stdout, NULL);
 }
 
-static void print_leader(void *context, const coord_leadership *now)
+static void print_change(void *context, const coord_leadership *now)
 {
     fprintf(context, "%s leads\n", now->value != NULL ? (const char *)now->value : "nobody");
 }
 static coord_error observe_scheduler(coord_keeper *keeper)
 {
-    return coord_keeper_observe(keeper, "/scheduler", print_leader, stdout, NULL);
+    return coord_keeper_observe(keeper, "/scheduler", print_change, stdout, NULL);
 }
 
 static coord_error serve_while_registered(coord_keeper *keeper)

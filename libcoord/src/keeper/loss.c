@@ -7,7 +7,8 @@
 #include <stdio.h>
 
 #include "libcoord/src/keeper/keeper.h"
-#include "libcoord/src/session/session_outage.h"
+
+enum { SILENT_MS = 450 }; /* as long as a waiting call takes to notice a silent server */
 
 /* Returns why the session's last unanswered call ended, if it did so during the term. */
 static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
@@ -28,7 +29,7 @@ static bool cell_answers(const coord_lock *lock)
     coord_stat stat;
     char detail[DETAIL_BYTES];
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
-    int64_t patience_ms = CLIENT_SESSION_SILENT_MS + 2 * (int64_t)s->client->round_trip_ms;
+    int64_t patience_ms = SILENT_MS + 2 * (int64_t)s->client->round_trip_ms;
     coord_error e = coord_stat_get_with(s, lock->node->path, &quorum, patience_ms, &stat, NULL);
     detail_set("%s", detail);
     return e != COORD_ERR_TIMEOUT && e != COORD_ERR_CANCELLED && e != COORD_ERR_EXPIRED;

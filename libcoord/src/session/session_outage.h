@@ -4,9 +4,6 @@
 
 #include "libcoord/src/session/session.h"
 
-/* A cell that leaves a request unanswered for this time and a round trip counts as silent. */
-enum { CLIENT_SESSION_SILENT_MS = CLIENT_SESSION_PROBE_MS + CLIENT_SESSION_LOOKOUT_MS };
-
 /* Returns whether the session has lacked a link at some time after `since_ns`, or is waiting for a
  * silent server now. */
 bool client_session_had_outage(const struct client_session *s, int64_t since_ns, int64_t now_ns);

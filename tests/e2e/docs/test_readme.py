@@ -53,11 +53,10 @@ class Tutorial(FirstCell):
         self.follow("Elect a leader")
         self.follow("Kill the cell's leader")
         self.follow("A lock in C")
-        self.follow("An election in C")
+        self.follow("A service in C")
 
     def test_it_shows_the_examples_as_they_are(self):
-        for heading, name in (("A lock in C", "lock"), ("An election in C", "election")):
-            self.assertEqual(self.documented(heading, "c"), read(f"docs/examples/{name}.c"))
+        self.assertEqual(self.documented("A lock in C", "c"), read("docs/examples/lock.c"))
 
 
 class Compose(FirstCell):
@@ -93,19 +92,6 @@ class Examples(unittest.TestCase):
         with open(target, encoding="utf-8") as file:
             self.assertEqual(sorted(file.read().splitlines()), [f"line {i}" for i in range(4)])
 
-    def test_the_election(self):
-        program = self.build("election")
-        running = [self.enterContext(cell.Running([program, self.cell.endpoints, f"host-{i}:80"]))
-                   for i in range(3)]
-        generations = set()
-        for i, r in enumerate(running):
-            self.assertEqual(r.wait(30), 0, r.complained())
-            said = re.fullmatch(r"(\S+) leads as [0-9a-f]{32}:\d+:x:(\d+):/demo/leader\n", r.said())
-            self.assertEqual(said[1], f"host-{i}:80")
-            generations.add(said[2])
-        self.assertEqual(len(generations), 3)
-        self.assertEqual(self.cell.ctl("leader", "/demo/leader").returncode, 1)
-
     def test_the_setting(self):
         """Each line is read after the change before it was acknowledged."""
         program = self.build("setting")
@@ -127,10 +113,10 @@ class Examples(unittest.TestCase):
         self.assertEqual(process.wait(), 0)
 
     def test_they_say_so_if_there_is_no_cell(self):
-        program = self.build("election")
-        done = cell.run([program, "nowhere", "me"])
+        program = self.build("lock")
+        done = cell.run([program, "nowhere", os.path.join(self.top, "unused"), "line"])
         self.assertEqual(done.returncode, 1)
-        self.assertTrue(done.stderr.startswith("not elected: "))
+        self.assertTrue(done.stderr.startswith("no lock: "))
 
     def test_the_children(self):
         """Nobody reads what it says until it has missed events, and must begin anew."""

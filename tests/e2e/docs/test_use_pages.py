@@ -39,6 +39,7 @@ class Elections(Page):
         self.cell.ok("resign", "/app/primary")
         self.assertEqual((self.running["two"].wait(), program.wait()), (76, 0))
         self.assertRegex(program.said(), r"^(leading as \S+:/app/primary\n){3}$")
+        self.assertEqual(self.cell.ok("get", "/app/state").strip(), "ok")
 
 
 class Watches(Page):
@@ -50,6 +51,27 @@ class Watches(Page):
         self.assertEqual(program.line(), "the setting is green")
         self.put({"/app/config": "red"})
         self.assertEqual(program.line(1), "the setting is red")
+
+
+THROWS = """
+#include <coord/coord.h>
+#include <iostream>
+#include <stdexcept>
+struct Service {
+    coord_error lead(coord_lock *) { throw std::runtime_error("no disk"); }
+};
+WORK
+int main()
+{
+    Service service;
+    coord_keeper *keeper;
+    coord_lock *lock;
+    if (coord_keeper_connect(nullptr, nullptr, nullptr, &keeper) != COORD_OK)
+        return 1;
+    std::cout << coord_error_name(coord_lead(keeper, "/throws", "", 0, nullptr, work, &service)) << ' ';
+    std::cout << coord_error_name(coord_keeper_lock(keeper, "/throws", nullptr, 0, &lock)) << '\\n';
+}
+"""
 
 
 class Library(Page):
@@ -71,8 +93,18 @@ class Library(Page):
         self.assertIn("we hold ", self.follow("Linking your program"))
         self.assertEqual((self.folder / "log.txt").read_text(), "one line\n")
 
+    def test_an_exception_in_the_work_ends_the_leadership(self):
+        (self.folder / "main.cc").write_text(THROWS.replace("WORK", self.documented("The work must return", "cpp")))
+        program = build_program(self.folder / "main.cc", self.folder / "main", "-lstdc++")
+        done = cell.run([program], env=self.cell.environment())
+        self.assertEqual((done.stdout, done.stderr), ("INTERNAL OK\n", "the leader has failed: no disk\n"))
+
+
+class LibraryReference(Page):
+    PAGE = "reference/library.md"
+
     def test_the_recipe_for_children(self):
-        self.assertRegex(self.follow("Track the children of a node"),
+        self.assertRegex(self.follow("Following many children"),
                          r"(?m)^child-added +/jobs/two  revision \d+ ")
         self.assertEqual(self.cell.ctl("stat", "/jobs").returncode, 1)
 

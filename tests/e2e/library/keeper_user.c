@@ -60,6 +60,26 @@ static coord_error idle(void *context, coord_lock *lock)
     return coord_lock_sleep(lock, COORD_FOREVER);
 }
 
+static void on_view(void *context, const coord_view *view)
+{
+    (void)context, (void)view;
+}
+
+static void on_leader(void *context, const coord_leadership *now)
+{
+    (void)context, (void)now;
+}
+
+static void start_tasks(void)
+{
+    char own[32];
+    (void)snprintf(own, sizeof own, "/members/%d", (int)getpid());
+    if (coord_keeper_follow(keeper, "/members", on_view, NULL, NULL) != COORD_OK ||
+        coord_keeper_observe(keeper, "/lead", on_leader, NULL, NULL) != COORD_OK ||
+        coord_keeper_register(keeper, own, "", 0, NULL) != COORD_OK)
+        errx(1, "%s", coord_error_detail());
+}
+
 static void *serve(void *path)
 {
     for (coord_error e = COORD_OK; e != COORD_ERR_CANCELLED;) {
@@ -105,6 +125,8 @@ int main(int argc, char **argv)
         errx(1, "%s", coord_error_detail());
     (void)signal(SIGTERM, on_term);
     (void)puts("started");
+    if (strcmp(argv[1], "idle") == 0)
+        start_tasks();
     if (strcmp(argv[1], "serve") == 0)
         serve_in_threads();
     else if (strcmp(argv[1], "session") == 0)

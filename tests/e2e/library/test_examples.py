@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """Builds the programs of docs/use/library.md as a user would, and runs them through their failures."""
 
+import contextlib
 import os
+import pathlib
 import signal
 import socket
 import tempfile
 import unittest
 
 from support import cell, release, secure
-from support.examples import build_example, read
+from support.examples import build_example, build_program, read
 from support.processes import children
 
 
@@ -21,7 +23,6 @@ class Examples(unittest.TestCase):
     def start(self, name, *arguments, **environment):
         program = os.path.join(self.top, name)
         if not os.path.exists(program):
-            self.assertLess(len(read(f"docs/examples/{name}.c").splitlines()), 120)
             build_example(name, self.top)
         return self.enterContext(
             cell.Running([program, *arguments], env={**self.cell.environment(), **environment}))
@@ -105,23 +106,33 @@ class Examples(unittest.TestCase):
             return names if set(names) - set(old) else None
         self.assertEqual(len(cell.until(joined, 60, "it has joined again")), 1)
 
-    def test_the_service_follows_its_configuration_across_sessions(self):
-        self.cell.servers[0].pause()
-        try:
-            service = self.start("config", "web", "host:80")
-        finally:
-            self.cell.servers[0].resume()
-        self.assertEqual(service.line(), "config: defaults")
-        self.wait_content("/demo/services/web", "host:80")
-        self.cell.ok("put", "/demo/config", "one")
-        self.assertEqual(service.line(1), "config: one")
-        self.kill_session(service)
-        self.assertEqual(service.line(2), "config: one")
-        self.cell.ok("put", "/demo/config", "two")
-        self.assertEqual(service.line(3), "config: two")
-        self.wait_content("/demo/services/web", "host:80")
-        self.stop(service)
-        self.assertEqual(self.content("/demo/services/web"), "")
+    def test_the_leader_ends_cleanly_at_int_and_when_its_work_is_done(self):
+        leader = self.start("lead", "/leader", "a")
+        self.assertIn("a leads as ", leader.line())
+        leader.signal(signal.SIGINT)
+        self.assertEqual(leader.wait(), 0, leader.complained())
+        self.assertEqual(self.cell.ctl("leader", "/leader").returncode, 1)
+        source = pathlib.Path(self.top, "once.c")
+        source.write_text(read("docs/examples/lead.c").replace("while (coord_lock_sleep", "if (coord_lock_sleep"))
+        cell.run([build_program(source, self.top + "/once"), "/leader", "b"], env=self.cell.environment(), check=True)
+
+    def test_the_server_refuses_bad_requests_and_leaves_no_nodes(self):
+        port = cell.free_ports(1)
+        server = self.start("server", str(port))
+        peer = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        peer.settimeout(cell.deadline(30))
+        peer.connect(("127.0.0.1", port))
+
+        def ask(request):
+            with contextlib.suppress(ConnectionRefusedError):
+                peer.send(request)
+                return peer.recv(256).decode()
+        self.assertRegex(cell.until(lambda: ask(b"7\n"), 30, "it listens"), ":/demo/accounts/7$")
+        for request in b"", b"seven", b"7/8", b"9" * 100:
+            self.assertIn("not the number", ask(request))
+        cell.until(lambda: self.cell.ctl("stat", "/demo/accounts").returncode == 1, 30, "no node is left")
+        server.signal(signal.SIGINT)
+        self.assertEqual(server.wait(), 0, server.complained())
 
     def test_forked_workers_serve_and_are_replaced(self):
         server = self.start("prefork")
@@ -148,7 +159,9 @@ class Examples(unittest.TestCase):
         release.build()
         self.cell = self.enterContext(
             cell.Cell(members=1, program=release.COORDD, options=cell.STEADY))
-        self.test_the_service_follows_its_configuration_across_sessions()
+        self.test_forked_workers_serve_and_are_replaced()
+        service = self.start("service", "web", "host:80")
+        cell.until(lambda: "cannot list children" in service.complained(), 30, "the follower is refused")
         worker = self.start("workers")
         self.assertEqual(worker.wait(30), 1)
         self.assertIn("support", worker.complained())

@@ -19,13 +19,6 @@ TTL_MS, GRACE_MS = 2000, cell.sized(3000, 45000)
 Step = collections.namedtuple("Step", "began ended sequencer")
 
 
-def sanitized(preset):
-    folder = f"{cell.ROOT}/build/keeper-{preset}"
-    cell.run(["cmake", "--preset", preset, "-B", folder], 600, cwd=cell.ROOT, check=True)
-    cell.run(["cmake", "--build", folder, "--target", "keeper-user"], 1800, check=True)
-    return next(str(path) for path in pathlib.Path(folder).rglob("keeper-user"))
-
-
 def steps(user):
     return [Step(int(began), int(ended), name) for name, began, ended in map(str.split, user.lines()[1:])]
 
@@ -109,7 +102,9 @@ class Faults(Users):
         return self.start(mode, program)
 
     def test_no_work_overlaps_and_all_recover(self):
-        programs = [sanitized("asan"), sanitized("tsan")] if cell.FULL else [self.program]
+        programs = (
+            [examples.build_sanitized("keeper-user", p) for p in ("asan", "tsan")] if cell.FULL else [self.program]
+        )
         self.network = self.enterContext(cuts.Network())
         self.cell = self.enterContext(cuts.ProxiedCell(self.network, 1))
         leaders = [self.start("lead", programs[i % len(programs)]) for i in range(5)]

@@ -22,3 +22,11 @@ def build_program(source, path, *flags):
                      "-Wl,-rpath," + libraries, "-lcoord", *flags], 60)
     assert done.returncode == 0, done.stderr
     return path
+
+
+def build_sanitized(target: str, preset: str) -> str:
+    """Builds a program of tests/libcoord/CMakeLists.txt and the library with a sanitizer."""
+    folder = f"{cell.ROOT}/build/keeper-{preset}"
+    cell.run(["cmake", "--preset", preset, "-B", folder], 600, cwd=cell.ROOT, check=True)
+    cell.run(["cmake", "--build", folder, "--target", target], 1800, check=True)
+    return next(str(path) for path in pathlib.Path(folder).rglob(target))
