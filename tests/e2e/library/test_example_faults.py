@@ -18,7 +18,7 @@ import unittest
 from support import cell, clients, cuts, examples, gateways, manual, package
 
 FOLDER = pathlib.Path(cell.ROOT, "docs/examples")
-SHORT_PROGRAMS = {"cron", "election", "fence_sqlite", "lock"}
+SHORT_PROGRAMS = {"cron", "fence_sqlite", "lock"}
 
 
 def until(condition, what):
@@ -152,6 +152,10 @@ class Writer(Leader):
         until(lambda: self.generation() > known, "a copy writes")
 
 
+class C(Writer):
+    node = "/demo/state"
+
+
 class Python(Writer):
     status_at_term = -signal.SIGTERM
 
@@ -251,14 +255,19 @@ class Watcher(Follower):
         return [examples.build_program(source, self.cell.top + "/watcher", "-Wno-unused-parameter")]
 
 
-class Config(Follower):
+class Service(Follower):
     def start(self, endpoints):
         self.arguments = "web", next(self.values)
         return super().start(endpoints)
 
+    def show(self, value):
+        self.cell.ok("put", "--parents", "/service/config", value)
+
     def works(self):
         super().works()
-        until(lambda: self.cell.ctl("get", "/demo/services/web").stdout.strip() == self.arguments[1], "it is announced")
+        until(lambda: "members web=" + self.arguments[1] in self.lines(), "it is a member")
+        known = len(self.lines())
+        until(lambda: any(line.startswith("checkpoint") for line in self.lines()[known:]), "it writes")
 
 
 class Prefork(Example):
@@ -285,11 +294,11 @@ class Server(Example):
 class Table(unittest.TestCase):
     def test_a_late_cell_a_cut_an_expiry_a_kill_and_term_in_an_outage(self):
         rows = [
-            Leader("lead", "/leader", "a"),
+            C("lead", "/leader", "a"),
             Server("server", str(cell.free_ports(1))),
             Primary("primary", "a"),
             Workers("workers"),
-            Config("config"),
+            Service("service"),
             Prefork("prefork"),
             Children("children", "ENDPOINTS", "/"),
             Setting("setting", "ENDPOINTS", "/demo/config"),
