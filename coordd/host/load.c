@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/host/load.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "coordd/settings/config_cell_file.h"
 #include "coordd/storage/access.h"
 #include "coordd/storage/memory_mark.h"
+#include "coordd/storage/page_cache.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/units.h"
 
@@ -79,6 +81,17 @@ static void tell_reserve(const struct store *store)
                     log_text("so", "this member has no space reserved for a full disk"));
 }
 
+/* Warns once in a process, which may load several cells. */
+static void tell_refused_mincore(void)
+{
+    static atomic_bool was_told;
+    if (page_cache_was_mincore_refused() && !atomic_exchange(&was_told, true))
+        LOG_WARNING("page-cache", log_text("problem", "the system call mincore is refused"),
+                    log_text("so", "each start rewrites all data, if the disk has space for that"),
+                    log_text("text", "allow it, for example with SystemCallFilter=mincore in the "
+                                     "systemd unit"));
+}
+
 /* Release 0.1 created its databases readable by all users. */
 static void restrict_access(const char *directory)
 {
@@ -136,6 +149,7 @@ static int open_store(struct loading *l)
     const struct serve_config *config = l->config;
     char why[SETTINGS_WHY_BYTES] = "";
     enum store_result result = store_open(config->dir, &l->options, &l->to->store, why, sizeof why);
+    tell_refused_mincore();
     if (result == STORE_OK || result == STORE_CORRUPT)
         restrict_access(config->dir);
     if (result != STORE_OK)

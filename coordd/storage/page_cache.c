@@ -8,11 +8,13 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
@@ -98,19 +100,38 @@ static bool may_call_mincore(void)
     return survives_mincore;
 }
 
-/* Returns true if any page of the piece is cached, or if the kernel does not tell. */
-static bool is_cached(int fd, off_t at)
+static atomic_bool was_mincore_refused;
+
+bool page_cache_was_mincore_refused(void)
+{
+    return was_mincore_refused;
+}
+
+/* Returns whether any page of the piece is cached, or `if_unknown` if the kernel does not tell. */
+static bool is_cached(int fd, off_t at, bool if_unknown)
 {
     unsigned char pages[PIECE_BYTES / PAGE_BYTES_MIN] = {0};
     void *mapped = mmap(NULL, PIECE_BYTES, PROT_NONE, MAP_SHARED, fd, at);
+    bool found = false;
 
     if (mapped == MAP_FAILED)
-        return true;
-    bool found = mincore(mapped, PIECE_BYTES, pages) != 0;
+        return if_unknown;
+    if (!may_call_mincore() || mincore(mapped, PIECE_BYTES, pages) != 0) {
+        was_mincore_refused = true;
+        found = if_unknown;
+    }
     (void)munmap(mapped, PIECE_BYTES);
     for (size_t i = 0; i < sizeof pages; i++)
         found |= (pages[i] & 1) != 0;
     return found;
+}
+
+/* On a file system with snapshots, each rewritten block takes new space. */
+static bool has_space_for_a_copy(int fd, off_t size)
+{
+    struct statvfs about;
+
+    return fstatvfs(fd, &about) != 0 || (uint64_t)about.f_bavail * about.f_frsize >= (uint64_t)size;
 }
 
 /* Writes the same bytes that the disk has, so a power cut does no harm. Direct I/O needs whole
@@ -134,13 +155,14 @@ static int evict_rest(int fd, off_t size)
 {
     if (has_no_disk(fd) || !set_direct(fd, true))
         return 0;
+    const bool may_rewrite_blindly = has_space_for_a_copy(fd, size);
     uint8_t *piece = piece_new();
     int error = 0;
 
     for (off_t at = 0; error == 0 && at < size; at += PIECE_BYTES) {
         uint32_t io = pending_io_begin(IO_WRITE, 0);
 
-        if (!may_call_mincore() || is_cached(fd, at))
+        if (is_cached(fd, at, may_rewrite_blindly))
             error = rewrite_piece(fd, at, size, piece);
         pending_io_end(io);
         /* A server must also start on a full disk, and where direct I/O is refused this late. */

@@ -13,6 +13,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
@@ -47,6 +48,15 @@ int fdatasync(int fd)
     fails_sync = false;
     errno = EIO;
     return -1;
+}
+
+static uint64_t free_bytes = UINT64_MAX;
+
+int fstatvfs(int fd, struct statvfs *ret)
+{
+    (void)fd;
+    *ret = (struct statvfs){.f_frsize = 1, .f_bavail = free_bytes};
+    return 0;
 }
 
 /* Returns the length of the saved table. */
@@ -125,15 +135,16 @@ static int reload_under_a_filter(int fd)
     if (child == 0)
         _exit(prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
               prctl(PR_SET_SECCOMP, (long)SECCOMP_MODE_FILTER, &filter) != 0 ||
-              page_cache_reload(fd) != 0);
+              page_cache_reload(fd) != 0 || !page_cache_was_mincore_refused());
     CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
     return status;
 }
 
+enum { BYTES = 3 * 1024 * 1024 + 77 };
+
 /* The file is in /var/tmp, because TMPDIR is often a tmpfs. */
-static void check_mapped_pages(int (*reload)(int fd))
+static void check_mapped_pages(int (*reload)(int fd), uint64_t space_bytes, bool is_rewritten)
 {
-    enum { BYTES = 3 * 1024 * 1024 + 77 };
     static unsigned char cached[BYTES / 4096 + 1];
     char path[] = "/var/tmp/coord-reload-XXXXXX";
     struct statfs system = {0};
@@ -148,10 +159,11 @@ static void check_mapped_pages(int (*reload)(int fd))
     struct blob *value = fixture_value(1, BYTES);
     CU_ASSERT_EQUAL(write(fd, blob_slice(value).data, BYTES), BYTES);
     void *mapped = mmap(NULL, BYTES, PROT_READ, MAP_SHARED | MAP_POPULATE, fd, 0);
+    free_bytes = space_bytes;
     CU_ASSERT_EQUAL(reload(fd), 0);
     CU_ASSERT_EQUAL_FATAL(mincore(mapped, BYTES, cached), 0);
     /* Cutting the padding off reads the last page again. */
-    CU_ASSERT_PTR_NULL(memchr(cached, 1, BYTES / (size_t)sysconf(_SC_PAGESIZE)));
+    CU_ASSERT_EQUAL(memchr(cached, 1, BYTES / (size_t)sysconf(_SC_PAGESIZE)) == NULL, is_rewritten);
     CU_ASSERT_EQUAL(lseek(fd, 0, SEEK_END), BYTES);
     CU_ASSERT_EQUAL(memcmp(mapped, blob_slice(value).data, BYTES), 0);
     munmap(mapped, BYTES);
@@ -161,19 +173,26 @@ static void check_mapped_pages(int (*reload)(int fd))
 
 static void test_reload__mapped_pages_leave_the_cache_and_keep_their_bytes(void)
 {
-    check_mapped_pages(page_cache_reload);
+    check_mapped_pages(page_cache_reload, 0, true);
+    CU_ASSERT_FALSE(page_cache_was_mincore_refused());
 }
 
 static void test_reload__a_filter_that_kills_for_mincore_ends_no_start(void)
 {
-    check_mapped_pages(reload_under_a_filter);
+    check_mapped_pages(reload_under_a_filter, BYTES, true);
+}
+
+static void test_reload__a_blind_rewrite_needs_space_for_the_whole_file(void)
+{
+    check_mapped_pages(reload_under_a_filter, BYTES - 1, false);
 }
 
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        /* This comes first, because a process tries mincore only once. */
+        /* These two come first, because a process tries mincore only once. */
         TEST(test_reload__a_filter_that_kills_for_mincore_ends_no_start),
+        TEST(test_reload__a_blind_rewrite_needs_space_for_the_whole_file),
         TEST(test_reload__positions_are_read_from_the_disk_and_outlive_a_failed_sync),
         TEST(test_reload__a_join_takes_no_incarnation_that_only_the_cache_has),
         TEST(test_reload__the_facts_of_an_epoch_are_those_of_the_disk),
