@@ -291,8 +291,7 @@ const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
         return tls_error_text(SSL_get_verify_result(ssl));
     tls_lists_see_chain(t->lists, SSL_get0_verified_chain(ssl));
     if (error == NULL && is_peer_unadmitted(t, ssl))
-        error =
-            "is not admitted: this member's admitted.txt has no line with its role, name and key";
+        error = tls_admitted_refusal(t->admitted);
     return is_peer_revoked(t, ssl) ? tls_error_text(X509_V_ERR_CERT_REVOKED) : error;
 }
 

@@ -29,7 +29,7 @@ struct tls_admitted {
 
     pthread_mutex_t mutex; /* for `entries` */
     struct buffer entries; /* digests from make_entry, sorted and distinct */
-    _Atomic bool is_enforced;
+    _Atomic bool is_enforced, is_unusable;
 };
 
 /* One digest stands for the key, the name, and the role that is part of the principal. */
@@ -193,9 +193,11 @@ bool tls_admitted_reload(struct tls_admitted *a)
     a->why[0] = '\0';
     if (is_absent(a)) {
         a->is_enforced = false;
+        a->is_unusable = false;
         a->hash[0] = '\0';
     } else {
         struct buffer entries = read_entries(a);
+        a->is_unusable = entries.length == 0;
         if (entries.length > 0 || !a->is_enforced)
             enforce(a, entries);
     }
@@ -240,6 +242,13 @@ bool tls_admitted_has(struct tls_admitted *a, const X509 *cert)
         count > 0 && bsearch(entry, a->entries.data, count, DIGEST_BYTES, compare_entries) != NULL;
     (void)pthread_mutex_unlock(&a->mutex);
     return found;
+}
+
+const char *tls_admitted_refusal(const struct tls_admitted *a)
+{
+    if (a->is_unusable)
+        return "is not admitted: this member cannot use its admitted.txt, and its log says why";
+    return "is not admitted: this member's admitted.txt has no line with its role, name and key";
 }
 
 /* ---- life ---- */

@@ -19,6 +19,8 @@ void tls_admitted_free(struct tls_admitted *a);
 
 /* For any thread. Returns whether the holder of this certificate, which may be NULL, is let in. */
 bool tls_admitted_has(struct tls_admitted *a, const X509 *cert);
+/* For any thread. Returns why a certificate is not let in, as the end of a sentence about it. */
+const char *tls_admitted_refusal(const struct tls_admitted *a);
 
 /* ---- for one thread at a time ---- */
 

@@ -143,6 +143,25 @@ static const char *way_to(const coord_status *s, uint32_t id)
     return REPAIR_THE_WAY;
 }
 
+/* Returns the remedy if `why` says that a member's admitted.txt keeps this client out, or NULL. */
+static const char *way_to_admission(const char *why)
+{
+    if (strstr(why, "cannot use its admitted.txt") != NULL)
+        return "correct admitted.txt, which the member rereads by itself; a restart would fail";
+    if (strstr(why, "admitted.txt has no line") != NULL)
+        return "send the output of 'coordctl cert pin' to the party of that member";
+    return NULL;
+}
+
+static const char *way_to_service(const coord_status *s, const coord_status *earlier)
+{
+    for (size_t i = 0; i < s->members_count; i++)
+        if (s->members[i].pid == 0 && way_to_admission(s->members[i].unreached) != NULL)
+            return way_to_admission(s->members[i].unreached);
+    return leads_out_of_sight(s, earlier, s->unreachable_leader) ? way_to(s, s->unreachable_leader)
+                                                                 : kind_of(s->list)->stopped;
+}
+
 static int failures_tolerated(const coord_status *s, const coord_status *earlier)
 {
     uint32_t hidden = 0;
@@ -172,9 +191,7 @@ static void check_service(struct findings *f, const coord_status *s, const coord
     } else if (!standing_serves(s)) {
         standing_text(s, text);
         findings_remedy(findings_add(f, CRITICAL, "leader", 0, "%s", text), "%s",
-                        leads_out_of_sight(s, earlier, s->unreachable_leader)
-                            ? way_to(s, s->unreachable_leader)
-                            : kind->stopped);
+                        way_to_service(s, earlier));
     } else if (s->members_count > 1 && failures_tolerated(s, earlier) <= 0) {
         findings_remedy(findings_add(f, CRITICAL, "majority", 0,
                                      "one more failure stops the cell of %zu voters",
@@ -300,10 +317,10 @@ static const char *replacement(const coord_member_list *list, uint32_t id, bool 
     return ret;
 }
 
-const char *findings_for_empty_seat(const char *why)
+const char *findings_for_refusal(const char *why)
 {
     if (strstr(why, "this server is empty") == NULL)
-        return NULL;
+        return way_to_admission(why);
     if (strstr(why, "all seats are empty") != NULL)
         return "for a new cell, run 'coordctl found'; if it has served before, check the mounts, "
                "and then see 'coordd restore --help'";
@@ -343,11 +360,11 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
                                      m->id, m->address, roster_find(list, m->id)->silent_ms,
                                      m->unreached[0] != '\0' ? ": " : "", m->unreached),
                         REPAIR_THE_WAY);
-    else if (m->pid == 0 && findings_for_empty_seat(m->unreached) != NULL)
+    else if (m->pid == 0 && findings_for_refusal(m->unreached) != NULL)
         findings_remedy(findings_add(f, WARNING, "member", m->id,
                                      "member %u at %s does not answer: %s", m->id, m->address,
                                      m->unreached),
-                        "%s", findings_for_empty_seat(m->unreached));
+                        "%s", findings_for_refusal(m->unreached));
     else if (m->pid == 0 && !leads_out_of_sight(s, earlier, m->id))
         findings_remedy(findings_add(f, WARNING, "member", m->id,
                                      "member %u at %s does not answer%s%s", m->id, m->address,

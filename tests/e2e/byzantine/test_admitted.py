@@ -2,6 +2,7 @@
 """admitted.txt: the members of a Byzantine cell admit only the keys that their parties have listed."""
 
 import hashlib
+import json
 import os
 import pathlib
 import queue
@@ -208,6 +209,21 @@ class Files(Scene):
             30,
             "bob is told",
         )
+
+    def test_a_mistake_in_the_first_list_is_named_and_needs_no_restart(self):
+        own = self.cell
+        for numbers in (1,), (2,), (3, 4, 5):
+            own.admit(self.root_line + "bob\n", *numbers)
+            cell.until(lambda: not any(self.serves(own.tls, number) for number in numbers), 30, "nobody is admitted")
+            found = json.loads(own.ctl("--deadline", "3s", "doctor", "-o", "json").stdout)["findings"]
+            refusals = [str(each) for each in found if "is not admitted" in str(each)]
+            self.assertTrue(refusals, found)
+            for refusal in refusals:
+                self.assertRegex(refusal, "cannot use its admitted.txt.*correct admitted.txt")
+        own.admit(self.root_line, *ALL)
+        cell.until(lambda: all(self.serves(own.tls, number) for number in ALL), 30, "the corrected files are in force")
+        said = own.ctl("--tls-dir", str(self.bob), "--deadline", "2s", "doctor").stdout
+        self.assertRegex(said, "(?s)has no line with its role.*coordctl cert pin")
 
     def test_an_empty_or_damaged_file_opens_nothing(self):
         own, key = self.cell, self.bob_line.split()[-1]

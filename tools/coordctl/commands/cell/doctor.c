@@ -281,14 +281,14 @@ static int examine(struct cell *cell, struct findings *f)
     int code = cell_ask_all(cell, &earlier);
     if (code == EXIT_DONE)
         code = second_look(cell, earlier, &status);
-    const char *for_seats = findings_for_empty_seat(coord_error_detail());
+    const char *for_refusal = findings_for_refusal(coord_error_detail());
     if (code == EXIT_UNREACHABLE)
         findings_remedy(
             findings_add(f, true, "reach", 0, "no server answers at %s: %s", cell->endpoints,
                          coord_error_detail()),
             "%s",
-            for_seats != NULL
-                ? for_seats
+            for_refusal != NULL
+                ? for_refusal
                 : "check the endpoints and COORD_TLS, or start the members with " FINDINGS_START);
     if (code == EXIT_DONE) {
         findings_of_status(f, status, earlier, kernel_unix_ms());

@@ -215,7 +215,7 @@ static int status_show(struct cell *cell, const struct arguments *a)
     coord_status *status;
     int code = cell_ask_all(cell, &status);
     if (code == EXIT_UNREACHABLE) {
-        const char *advice = findings_for_empty_seat(coord_error_detail());
+        const char *advice = findings_for_refusal(coord_error_detail());
         if (advice != NULL)
             text_message("%s", advice);
         status_of_nobody(a);
