@@ -30,6 +30,7 @@
     X(el_set)        \
     X(el_wset)       \
     X(el_get)        \
+    X(el_wline)      \
     X(el_line) X(el_insertstr) X(el_resize) X(el_source) X(history_init) X(history_end) X(history)
 
 static struct {
@@ -38,6 +39,8 @@ static struct {
 
 /* Tells libedit that the text takes no room. */
 #define UNSEEN(text) "\1" text "\1"
+
+enum { REPLACEMENT_CHARACTER = 0xfffd };
 
 struct editor {
     struct shell *shell; /* borrowed: it owns the editor */
@@ -147,18 +150,22 @@ static void show(struct editor *e)
     e->is_shown = true;
 }
 
-/* Refuses Enter, which would store the replacement character instead of what was typed. */
+/* Refuses Enter, which would store the replacement character instead of what was typed. A locale
+ * without UTF-8 drops that character, so only the wide form of the line shows it. If editing is
+ * off, libedit does not show the line at all, and only Ctrl-C can remove the character. */
 static bool refuse_invalid_line(struct editor *e)
 {
-    static const char replacement[] = "\xef\xbf\xbd";
-    const LineInfo *typed = libedit.el_line(e->line);
-    e->got_invalid_key =
-        e->got_invalid_key && memmem(typed->buffer, (size_t)(typed->lastchar - typed->buffer),
-                                     replacement, strlen(replacement)) != NULL;
+    const LineInfoW *typed = libedit.el_wline(e->line);
+    const size_t count = (size_t)(typed->lastchar - typed->buffer);
+    if (e->edits)
+        e->got_invalid_key = (e->got_invalid_key || MB_CUR_MAX == 1) &&
+                             wmemchr(typed->buffer, REPLACEMENT_CHARACTER, count) != NULL;
     if (e->got_invalid_key) {
         editor_hide(e);
-        text_message(
-            "the line is not UTF-8; correct it, or write bytes as hex escapes in double quotes");
+        text_message("%s; %s, or write bytes as hex escapes in double quotes",
+                     MB_CUR_MAX > 1 ? "the line is not UTF-8"
+                                    : "the line is not ASCII, and this system has no UTF-8 locale",
+                     e->edits ? "correct it" : "press Ctrl-C and type it again");
         show(e);
     }
     return e->got_invalid_key;
@@ -196,8 +203,10 @@ static int read_key(EditLine *line, wchar_t *ret)
     for (char byte; read_byte(e, &byte);) {
         bool ends_line = byte == '\r' || byte == '\n', pasted = e->keys.origin == KEYS_PASTED;
         size_t taken = mbrtowc(ret, &byte, 1, &state);
-        if (taken == (size_t)-1 || (byte == '\0' && pasted)) {
-            *ret = 0xfffd; /* the replacement character */
+        /* Some versions of the C locale accept every byte, and libedit takes those for commands. */
+        bool is_foreign = taken == 1 && MB_CUR_MAX == 1 && *ret > 0x7f && !iswprint((wint_t)*ret);
+        if (taken == (size_t)-1 || is_foreign || (byte == '\0' && pasted)) {
+            *ret = REPLACEMENT_CHARACTER;
             e->got_invalid_key = true;
             return 1;
         }
@@ -273,6 +282,7 @@ char *editor_read(struct editor *e, bool continues)
                       keys_waiting(e->terminal) >= INPUT_TERMINAL_LINE_BYTES;
     e->lent_with_input = false;
     e->line_bytes = 0;
+    e->got_invalid_key = e->got_invalid_key && e->edits; /* Ctrl-Y can bring the key back */
     e->is_shown = true;
     const char *typed = libedit.el_gets(e->line, &count);
     e->is_shown = false;
