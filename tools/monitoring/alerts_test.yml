@@ -538,6 +538,37 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]
 
+  - name: another pod lists the jobs, and one of its scrapes fails
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="a",pod="a",path="/jobs"}', values: 0+60x3 stale}
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="b",pod="b",path="/jobs"}', values: _x4 240+60x15 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
+  - name: the machine that lists the jobs dies, beside those of another path and another cell
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="a",path="/jobs"}', values: 0+60x3 stale}
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="b",path="/other"}', values: 0+60x20}
+      - {series: 'coord_job_list_timestamp_seconds{job="node",cell="other",instance="c",path="/jobs"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]
+
+  - name: one of two machines still serves an old list
+    interval: 1m
+    input_series:
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="a",path="/jobs"}', values: 0+0x20}
+      - {series: 'coord_job_list_timestamp_seconds{job="node",instance="b",path="/jobs"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="CoordJobListIsOld"}', value: 1}]
+
   - name: a relay without a leader dies
     interval: 1m
     input_series:
