@@ -26,6 +26,8 @@ READY_S, LOCK_S, STOP_S = 120, 600, 30
 # A trial can bind its ports minutes after it chose them. The tests use lower ports, and outgoing connections get higher ones.
 PORTS = range(32000, 32700)
 GRANTED = "alone, with the fencing token"  # what the manual's examples print under their lock
+JOB_COORDCTL = "/opt/coord/bin/coordctl"
+OTHER_DEBIAN = "trixie"  # Debian 13, whose glibc is not the one that a release bundles
 LOCK = "lock", "/jobs/report", "--", "echo", GRANTED
 PYTHON = f"""import coord
 with coord.connect() as cell, cell.lock("/jobs/report") as grant:
@@ -104,18 +106,23 @@ def archive(release: Release, folder: pathlib.Path) -> None:
         _expect(GRANTED, folder, programs / "coordctl", *LOCK, **clients)
 
 
-def image(release: Release, folder: pathlib.Path) -> None:
-    """No container runtime is at hand. The default command runs on the image's files, in a network and with processes of its own."""
+def _unpack_image(path: pathlib.Path, folder: pathlib.Path) -> Any:
+    """Puts the files of an OCI archive into the folder's root/, and returns the image's settings."""
     def blob(descriptor: dict[str, str]) -> pathlib.Path:
         return folder / "blobs" / descriptor["digest"].replace(":", "/")
 
-    run("tar", "-xf", release.image, cwd=folder)
+    run("tar", "-xf", path, cwd=folder)
     manifest = json.loads(blob(json.loads((folder / "index.json").read_bytes())["manifests"][0]).read_bytes())
-    config, is_root = json.loads(blob(manifest["config"]).read_bytes())["config"], os.geteuid() == 0
     for name in "root/proc", "root/dev":
         (folder / name).mkdir(parents=True)
     for layer in manifest["layers"]:
         run("tar", "--numeric-owner", "-xf", blob(layer), "-C", "root", cwd=folder)
+    return json.loads(blob(manifest["config"]).read_bytes())["config"]
+
+
+def image(release: Release, folder: pathlib.Path) -> None:
+    """No container runtime is at hand. The default command runs on the image's files, in a network and with processes of its own."""
+    config, is_root = _unpack_image(release.image, folder), os.geteuid() == 0
     user = [f"--{kind}={number}" for kind, number in zip(("setuid", "setgid"), config["User"].split(":")) if is_root]
     inside = shlex.join(["env", "-i", *config["Env"], "unshare", "--root=root", f"--wd={config['WorkingDir']}", *user])
     script = f"""PATH=$PATH:/usr/sbin; ip link set lo up; mount --rbind /dev root/dev
@@ -124,6 +131,50 @@ def image(release: Release, folder: pathlib.Path) -> None:
         {inside} coordctl lock --once-at @daily --zone Europe/Berlin /jobs/report -- coordctl locks"""
     _expect("/jobs/report", folder, "unshare", *([] if is_root else ["--map-root-user"]), "--net", "--pid", "--kill-child",
             "--mount-proc=root/proc", "sh", "-ec", script)
+
+
+def _build_job_image(release: Release, folder: pathlib.Path, base: str) -> None:
+    """Adds the manual's line to the lines of `base`, and unpacks the result into the folder's root/."""
+    line = re.search(r"(?m)^COPY --from=(\S+) .*", (release.source / "docs/use/scheduled-jobs.md").read_text("utf-8"))
+    if not line:
+        raise Refused("docs/use/scheduled-jobs.md has no line that copies coordctl into an image")
+    (folder / "context/Containerfile").write_text(f"{base}\n{line[0]}\n", "utf-8")
+    buildah = "buildah", "--storage-driver=vfs", f"--root={folder}/store", f"--runroot={folder}/run"
+    try:
+        run(*buildah, "tag", run(*buildah, "pull", "--quiet", f"oci-archive:{release.image}").split()[-1], line[1])
+        run(*buildah, "build", "--pull-never", "--tag", f"oci-archive:{folder}/job.tar", folder / "context")
+    finally:
+        run(*buildah, "rmi", "--all", "--force")  # without root, its files belong to other users
+    _unpack_image(folder / "job.tar", folder)
+
+
+def _run_job_twice(folder: pathlib.Path, port: int, tls: pathlib.Path, *job: str) -> None:
+    """Calls the job twice for one tick in the folder's root/. It must run only the first time."""
+    shutil.copytree(tls, folder / "root/tls")
+    inside = ("unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--pid", "--kill-child", "--mount-proc=root/proc", "sh", "-ec",
+              'mount --rbind /dev root/dev; exec env -i "$@"', "sh", f"COORD_ENDPOINTS=127.0.0.1:{port}", "COORD_TLS=/tls",
+              shutil.which("unshare"), "--root=root")
+    lock = JOB_COORDCTL, "lock", "--once-at", "0 3 29 2 *", "--zone", "Asia/Tokyo", f"/jobs/{folder.name}", "--"
+    said = [run("timeout", "--foreground", LOCK_S, *inside, *lock, *job, cwd=folder) for _ in range(2)]
+    if [GRANTED in each for each in said] != [True, False]:
+        raise Refused(f"the job in the image '{folder.name}' did not run exactly once:\n{''.join(said)}")
+    _expect("-02-28T18:00", folder, *inside, JOB_COORDCTL, "get", f"/jobs/{folder.name}")
+
+
+def job_images(release: Release, folder: pathlib.Path) -> None:
+    """The manual's line puts coordctl into an empty image, and into one with another glibc. Neither has tzdata."""
+    empty, other, port = folder / "empty", folder / OTHER_DEBIAN, _free_ports(2)
+    for each in empty, other:
+        (each / "context").mkdir(parents=True)
+    run("mmdebstrap", "--variant=extract", "--include=base-files,dash", "--skip=output/dev", OTHER_DEBIAN, other / "context/base.tar")
+    _build_job_image(release, empty, "FROM scratch")
+    _build_job_image(release, other, "FROM scratch\nADD base.tar /")
+    with _server(folder, "^ready$", release.build / "bin/coordd", "dev", "--dir", "cell", "--members", 1, "--port", port, "--tls"):
+        tls = folder / "cell/certs/dev"
+        run(release.build / "bin/coordctl", "--endpoints", f"127.0.0.1:{port}", "--tls-dir", tls, "put", "/granted", GRANTED)
+        _run_job_twice(empty, port, tls, JOB_COORDCTL, "get", "/granted")  # it has no other program
+        has_own_libraries = 'while read -r line; do case $line in */opt/coord/*) exit 1; esac; done </proc/$$/maps'
+        _run_job_twice(other, port, tls, "/usr/bin/dash", "-ec", f"{has_own_libraries}; echo {GRANTED}")
 
 
 def source(release: Release, folder: pathlib.Path) -> None:

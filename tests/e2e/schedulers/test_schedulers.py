@@ -146,7 +146,7 @@ class Shell(Page):
     def test_the_command_of_the_cronjob(self):
         spec = yaml.safe_load(self.documented("A Kubernetes CronJob", "yaml"))["spec"]
         (container,) = spec["jobTemplate"]["spec"]["template"]["spec"]["containers"]
-        line = shlex.join(container["command"] + container["args"])
+        line = shlex.join(container["command"] + container["args"]).replace("/opt/coord/bin/", "")
         self.assertIn(f"--once-at '{spec['schedule']}' --zone {spec['timeZone']} ", line)
         self.assertEqual([self._script(line) for _ in range(2)], ["reported\n", ""])
 

@@ -3,6 +3,7 @@
 #include "tools/coordctl/commands/job/zone.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -23,7 +24,7 @@ static bool is_zone_file(const char *path)
     return is_read && strcmp(magic, ZONE_MAGIC) == 0;
 }
 
-bool zone_exists(const char *name)
+static bool is_known_to_libc(const char *name)
 {
     if (name[0] == '/')
         return is_zone_file(name);
@@ -32,6 +33,29 @@ bool zone_exists(const char *name)
                              "/", name);
     bool exists = strcmp(name, "UTC") == 0 || strcmp(name, "Etc/UTC") == 0 || is_zone_file(path);
     free(path);
+    return exists;
+}
+
+/* Returns the zone's file in PREFIX/share/zoneinfo, if this program is in PREFIX/bin and libc does
+ * not know the zone. Otherwise it returns NULL. The caller frees it. */
+static char *find_bundled(const char *name)
+{
+    char self[PATH_MAX] = "";
+    if (is_known_to_libc(name) || readlink("/proc/self/exe", self, sizeof self - 1) <= 0)
+        return NULL;
+    *strrchr(self, '/') = '\0';
+    char *path = memory_join(self, "/../share/zoneinfo/", name);
+    if (is_zone_file(path))
+        return path;
+    free(path);
+    return NULL;
+}
+
+bool zone_exists(const char *name)
+{
+    char *bundled = find_bundled(name);
+    const bool exists = bundled != NULL || is_known_to_libc(name);
+    free(bundled);
     return exists;
 }
 
@@ -58,7 +82,11 @@ char *zone_enter(const char *name)
 {
     const char *old = getenv("TZ");
     char *saved = old != NULL ? memory_join(old, "", "") : NULL;
-    CHECK(name == NULL || setenv("TZ", name, 1) == 0);
+    const char *wanted = name != NULL || old == NULL ? name : old + (old[0] == ':');
+    char *bundled = wanted != NULL ? find_bundled(wanted) : NULL;
+    const char *value = bundled != NULL ? bundled : name;
+    CHECK(value == NULL || setenv("TZ", value, 1) == 0);
+    free(bundled);
     tzset();
     return saved;
 }

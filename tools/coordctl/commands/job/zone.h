@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns whether this is UTC or a zone of the installed database. libc would silently take an
- * unknown zone for UTC. */
+/* Returns whether this is UTC, or a zone of the system's database or of one that came with this
+ * program. libc would silently take an unknown zone for UTC. */
 bool zone_exists(const char *name);
 /* Returns the value of TZ if it is neither a known zone nor a POSIX rule, and otherwise NULL. */
 const char *zone_unknown_in_environment(void);
