@@ -48,7 +48,7 @@ class AnyCell(package.Connected):
             me = self.c.register("/heir", "new", background=True)
             cell.until(lambda: isinstance(me.error, coord.NodeExists), 20, "it waits")
             me.update("newer")
-            self.assertEqual((me.registered, self.c.get("/heir").value), (False, b"old"))
+            cell.stays(lambda: not me.registered and self.c.get("/heir").value == b"old", 0.5, "it leaves the node")
             predecessor.close()
             registers(me)
         self.assertEqual(len([line for line in logged.output if "/heir" in line]), 1, logged.output)
@@ -63,8 +63,30 @@ class AnyCell(package.Connected):
 class Byzantine(AnyCell):
     @classmethod
     def setUpClass(cls):
-        cls.cell = cls.enterClassContext(byzantine.Byzantine())
-        cls.enterClassContext(mock.patch.dict(os.environ, COORD_TLS=cls.cell.tls))
+        cls.cell = own = cls.enterClassContext(byzantine.Byzantine())
+        cls.enterClassContext(mock.patch.dict(os.environ, COORD_TLS=own.tls))
+
+
+class Restored(package.Connected):
+    def test_all_three_go_on_after_a_restore(self):
+        server, backup = self.cell.servers[0], self.cell.top + "/backup"
+        folder, leader = self.c.follow_node("/app"), self.c.follow_leader("/leader")
+        registers(me := self.c.register("/app/me", "here", background=True))
+        self.cell.ok("backup", backup)
+        self.c.set("/app", "lost")
+        self.c.delete("/app/me")
+        self.c.elect("/leader", "lost").grant()
+        reaches(folder, coord.NodeState(b"lost", {"me": b"here"}))
+        names(leader, b"lost")
+        server.kill()
+        server.directory += "-restored"
+        place = "--dir", server.directory, "--address", server.address
+        cell.run([cell.COORDD, "restore", *place, "--first", "--no-wait", backup], check=True)
+        self.cell.start()
+        reaches(folder, coord.NodeState(b"", {"me": b"here"}))
+        names(leader, None)
+        registers(me)
+        self.assertEqual(self.c.stat("/app/me").owner_session, self.c.session_id)
 
 
 class Copies(package.Connected):
@@ -122,10 +144,15 @@ class Copies(package.Connected):
         self.assertEqual((closed.current, closed.latest.value), (False, None))
 
     def test_on_change_may_close_the_cell_and_a_close_waits_for_it(self):
+        def slow(state):
+            steps.put("began")
+            time.sleep(0.2)
+            steps.put("ended")
+
         own, steps = self.connect(), queue.Queue()
         own.follow_node("/ready", lambda _: steps.put(own.close()))
         steps.get(timeout=cell.deadline(20))
-        self.c.follow_node("/ready", lambda _: (steps.put("began"), time.sleep(0.2), steps.put("ended")))
+        self.c.follow_node("/ready", slow)
         steps.get(timeout=cell.deadline(20))
         self.c.close()
         self.assertEqual(steps.get_nowait(), "ended")

@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import inspect
 import threading
-import time
 import unittest
 
 from support import cell, package
@@ -206,7 +205,7 @@ class Threads(unittest.TestCase):
         with Trial(self.kind, step, ttl=60) as trial:
             trial.start()
             trial.go.set()
-            cell.until(lambda: trial.grant.lost.is_set() or trial.campaign.done() or time.sleep(0.05), 20, "a verdict")
+            cell.until(lambda: trial.grant.lost.is_set() or trial.campaign.done(), 20, "a verdict")
             trial.server.resume()
             self.assertEqual(trial.outcome(), "led again")
 
@@ -227,17 +226,21 @@ class Tasks(Threads):
                 group.create_task(clean_up(c, grant))
                 asyncio.get_running_loop().call_later(0.1, asyncio.current_task().cancel)
 
-        self.assertEqual(in_an_outage(self.kind, step), asyncio.CancelledError)
+        self.assertEqual(in_an_outage(coord.aio.Cell, step), asyncio.CancelledError)
 
 
 class Handlers(package.Connected):
     def test_an_outage_before_the_term_does_not_count(self):
-        own, terms = self.enterContext(coord.Cell(self.cell.endpoints, timeout=2)), []
+        own, terms = self.enterContext(coord.Cell(self.cell.endpoints, timeout=2)), iter([KeyError, IndexError])
+
+        def work(grant):
+            raise next(terms)
+
         try:
             with self.silence():
                 own.get("/ready")
         except coord.Unavailable:
-            self.assertRaises(IndexError, own.lead, "/handler", "me", lambda grant: terms.append(1) or terms[1])
+            self.assertRaises(KeyError, own.lead, "/handler", "me", work)
 
 
 if __name__ == "__main__":
