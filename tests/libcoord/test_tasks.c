@@ -121,10 +121,19 @@ static uint64_t session_id(void)
     return id;
 }
 
-/* Returns when the cell has removed the session. */
+static bool has_expired(void *session)
+{
+    return coord_session_state_now(session) == COORD_SESSION_EXPIRED;
+}
+
+/* Returns when the keeper's client knows of the kill. */
 static void kill_session(void)
 {
-    OK(coord_session_kill(rival, session_id(), MS));
+    coord_session *session = NULL;
+    OK(coord_keeper_borrow(keeper, MS, &session));
+    OK(coord_session_kill(rival, coord_session_id(session), MS));
+    SOON(has_expired, session);
+    coord_keeper_return(session);
 }
 
 /* ---- following ---- */
@@ -243,7 +252,7 @@ static void test_tasks__an_observer_reports_each_leader_once_across_sessions(voi
     coord_session *old = NULL;
     OK(coord_keeper_borrow(keeper, MS, &old));
     callbacks_pause(old);
-    OK(coord_session_kill(rival, coord_session_id(old), MS));
+    kill_session();
     OK(coord_resign(election, MS));
     coord_keeper_return(old);
     callbacks_resume();
