@@ -58,7 +58,7 @@ class Page(manual.Page):
         for folder in sent.glob("member-*"):
             for name in "admitted.txt", "request.pem":
                 (folder / name).write_text("of the CA")
-        steps = [step for each in manual.steps_by_heading(self.PAGE).values() for step in each]
+        steps = [step for each in manual.steps_by_heading("add-ons/byzantine.md").values() for step in each]
         copies = [step for step in steps if step.machine and step.command.startswith("cp ") and "./certs" in step.command]
         for number, step in enumerate(copies):
             (target := self.folder / f"tls-{number}").mkdir()
