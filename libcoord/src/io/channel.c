@@ -50,6 +50,7 @@ struct channel {
     struct buffer out;           /* frames that the socket has not taken */
     int64_t heard_ns;            /* of the last read, or of the connect */
     int64_t ready_ns;
+    int64_t upload_ns;     /* as in struct stream_transfers */
     int64_t pinged_ns;     /* 0: no PING since then */
     uint32_t unsent_count; /* messages since the last flush */
     int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
@@ -233,9 +234,10 @@ static const char *take_input(struct channel *c, uint32_t events)
             return "of the endpoints, some are of a Byzantine cell and some are not";
     }
     if (bytes.length > 0) {
+        c->h2.input_ns = now_ns();
         h2_input(&c->h2, bytes);
         if (c->h2.ready)
-            c->heard_ns = now_ns();
+            c->heard_ns = c->h2.input_ns;
         if (c->h2.ready && c->ready_ns == 0) {
             c->ready_ns = c->heard_ns;
             conn_has_advanced(c->server);
@@ -475,6 +477,20 @@ int64_t stream_heard_ns(struct stream *s)
     struct dialled channel;
     channel_describe(s->channel, &channel);
     return channel.heard_ns;
+}
+
+struct stream_transfers stream_transfers(struct stream *s)
+{
+    struct channel *c = s->channel;
+    pthread_mutex_lock(&c->mutex);
+    int64_t age_ms = is_connected(c) ? wire_upload_age_ms(&c->wire, H2_TRANSFER_BYTES) : -1;
+    if (age_ms >= 0)
+        c->upload_ns = now_ns() - ms_to_ns(age_ms);
+    struct stream_transfers t = {.own_ns = s->call.transfer_ns,
+                                 .upload_ns = c->upload_ns,
+                                 .any_ns = ns_max(c->h2.transfer_ns, c->upload_ns)};
+    pthread_mutex_unlock(&c->mutex);
+    return t;
 }
 
 bool stream_is_local(struct stream *s)

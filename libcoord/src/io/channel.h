@@ -50,6 +50,14 @@ void stream_send(struct stream *s, struct slice bytes);
 bool stream_is_local(struct stream *s);
 /* Returns when the stream's channel last heard from the server. */
 int64_t stream_heard_ns(struct stream *s);
+/* When large messages last advanced on a stream's connection; each is 0 if none has. Small
+ * messages, pings and the acknowledgements of KeepAlives do not count. */
+struct stream_transfers {
+    int64_t own_ns;    /* one that arrives on this stream */
+    int64_t upload_ns; /* one that waits in the socket, on any stream */
+    int64_t any_ns;    /* any, in either direction */
+};
+struct stream_transfers stream_transfers(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);
 /* Returns the member of a Byzantine cell that the server's certificate names, or zeros. Call it
  * only after a message has arrived. */

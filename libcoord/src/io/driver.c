@@ -459,6 +459,16 @@ void session_look(struct coord_session *s)
 
 /* ---- the timer ---- */
 
+/* Only a session that waits for its server needs these times, which cost a system call. */
+static void note_transfers(struct coord_session *s, struct client_event *event)
+{
+    if (s->stream == NULL || (!s->renews && !s->route.is_proxied))
+        return;
+    struct stream_transfers t = stream_transfers(s->stream);
+    event->transfer_ns = t.any_ns;
+    event->own_transfer_ns = ns_max(t.own_ns, s->alone ? t.upload_ns : 0);
+}
+
 static void on_timer(struct timer *timer)
 {
     struct coord_session *s = container_of(timer, struct coord_session, timer);
@@ -466,6 +476,7 @@ static void on_timer(struct timer *timer)
     if (has_link(s))
         s->transport->tick(s);
     struct client_event event = {.kind = CLIENT_EVENT_TIME, .late_ns = timer->late_ns};
+    note_transfers(s, &event);
     const struct client_search *search = search_lock(s->client);
     event.term = search->term;
     event.address = search->term != 0 ? search->term_leader->address : NULL;

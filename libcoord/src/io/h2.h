@@ -8,6 +8,8 @@
 #include "libcoord/src/io/response.h"
 
 enum { H2_METADATA_MAX = 8 }; /* entries of one call */
+/* KeepAlives never add up to this much, so it shows that a large message is on its way. */
+enum { H2_TRANSFER_BYTES = 4096 };
 
 /* A server closes a connection that has 272 MiB in unfinished messages. So once messages of this
  * size in all are partly sent, further ones wait for their turn, unless they are small. The bound
@@ -46,6 +48,7 @@ struct h2_call {
     unsigned cause;        /* set once the server has ended the call (cause.h) */
     int status;            /* the gRPC status, set together with `cause` */
     struct response response;
+    int64_t transfer_ns; /* when a part of a message last arrived, and not all of it; or 0 */
 };
 
 /* These callbacks must not call functions of this file. */
@@ -65,6 +68,8 @@ struct h2 {
     uint32_t calls_count; /* in `waiting` and `open` together */
     struct list held;     /* of open calls that wait for H2_BEGUN_BYTES_MAX */
     size_t begun_bytes;   /* the total size of the messages that may be sent now */
+    int64_t input_ns;     /* the caller sets it before h2_input */
+    int64_t transfer_ns;  /* the latest of all calls, or when the server last took many bytes */
     bool heard;           /* a byte has arrived */
     bool ready;           /* the server's SETTINGS have arrived */
     bool draining;        /* no new call can begin */

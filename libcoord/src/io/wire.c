@@ -4,7 +4,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "libcoord/src/io/descriptor.h"
@@ -120,6 +124,19 @@ const char *wire_read(struct wire *w, uint32_t events, struct slice *ret)
 size_t wire_write(struct wire *w, struct slice bytes)
 {
     return w->tls != NULL ? write_encrypted(w, bytes) : socket_write(w, bytes);
+}
+
+int64_t wire_upload_age_ms(struct wire *w, int queued_bytes)
+{
+    struct tcp_info info = {0};
+    socklen_t length = sizeof info;
+    int queued;
+    if (ioctl(w->source.fd, SIOCOUTQ, &queued) != 0 || queued < queued_bytes ||
+        getsockopt(w->source.fd, IPPROTO_TCP, TCP_INFO, &info, &length) != 0 ||
+        info.tcpi_bytes_acked == w->acked_bytes)
+        return -1;
+    w->acked_bytes = info.tcpi_bytes_acked;
+    return info.tcpi_last_ack_recv;
 }
 
 void wire_lend(struct wire *w)

@@ -11,11 +11,12 @@
 struct wire {
     struct poller *poller; /* NULL unless it is open */
     struct source source;
-    struct tls *tls;   /* owned; NULL: plain */
-    bool full;         /* the last write was short: `ready` is also called when there is room */
-    bool lent;         /* `ready` is not called for input */
-    bool has_borrower; /* until wire_return, also after a recall */
-    unsigned cause;    /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
+    struct tls *tls;      /* owned; NULL: plain */
+    bool full;            /* the last write was short: `ready` is also called when there is room */
+    bool lent;            /* `ready` is not called for input */
+    bool has_borrower;    /* until wire_return, also after a recall */
+    uint64_t acked_bytes; /* at the last wire_upload_age_ms */
+    unsigned cause;       /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
 };
 
 /* Adds a connected socket to the poller, and takes ownership of it and of `tls`. Returns 0 or an
@@ -29,6 +30,9 @@ const char *wire_read(struct wire *w, uint32_t events, struct slice *ret);
 /* Writes without blocking, and returns how many bytes were taken. wire_read reports a failure,
  * after the peer's last bytes. */
 size_t wire_write(struct wire *w, struct slice bytes);
+/* Returns how long ago the peer last acknowledged bytes, if `queued_bytes` or more are still in the
+ * socket, and some have left it since the last call. Otherwise returns -1. */
+int64_t wire_upload_age_ms(struct wire *w, int queued_bytes);
 /* Stops polling a plain wire for input, so that another thread can wait for it. That thread must
  * call wire_return. */
 void wire_lend(struct wire *w);

@@ -174,6 +174,9 @@ struct client_event {
     bool of_jury;
     uint64_t term;   /* with TIME: the leader of this term is at .address; 0: none is known */
     int64_t late_ns; /* how long after the time that was asked for; the client did not run */
+    /* With TIME: when a large message last advanced on the link's connection, and when one of this
+     * session did; or 0. */
+    int64_t transfer_ns, own_transfer_ns;
 };
 
 enum client_effect_kind {

@@ -160,16 +160,17 @@ struct client_session {
     int64_t retry_at_ns;   /* of CLIENT_LINK_NONE */
     uint32_t round_trip_ms;
 
-    int64_t beat_at_ns;           /* the next KeepAlive */
-    int64_t beat_since_ns;        /* first one that is unanswered on this link; 0: none */
-    int64_t beat_last_ns;         /* when, and with which stamp, the last one was sent */
-    int64_t heard_ns;             /* anything from the server, or the first call sent since */
-    bool beats_inside;            /* this link: they go on the session's own stream */
-    uint32_t beats_unheard;       /* sent there since the last answer that came there */
-    bool proxied;                 /* this link */
-    uint64_t cell_sessions_count; /* at the last Attach or renewal */
-    bool expects_queue;           /* the leader may have changed since the last quick renewal */
-    bool has_jury;                /* all its links */
+    int64_t beat_at_ns;    /* the next KeepAlive */
+    int64_t beat_since_ns; /* first one that is unanswered on this link; 0: none */
+    int64_t beat_last_ns;  /* when, and with which stamp, the last one was sent */
+    int64_t heard_ns;      /* anything from the server, or the first call sent since */
+    int64_t transfer_ns, own_transfer_ns; /* this link: as in the last TIME */
+    bool beats_inside;                    /* this link: they go on the session's own stream */
+    uint32_t beats_unheard;               /* sent there since the last answer that came there */
+    bool proxied;                         /* this link */
+    uint64_t cell_sessions_count;         /* at the last Attach or renewal */
+    bool expects_queue;       /* the leader may have changed since the last quick renewal */
+    bool has_jury;            /* all its links */
     int64_t echo_since_ns;    /* an echo was asked for, and the stream is silent since; 0: none */
     int64_t excused_until_ns; /* the client was paused: no server counts as silent before */
     uint32_t excuses_count;   /* for the answer that is awaited */

@@ -34,6 +34,7 @@ static void unlink_stream(struct client_session *s)
     client_cache_unlinked(s);
     s->link = CLIENT_LINK_NONE;
     s->beat_since_ns = s->echo_since_ns = s->excused_until_ns = 0;
+    s->transfer_ns = s->own_transfer_ns = 0;
     s->proxied = false;
     s->retry_at_ns = NEVER_NS;
 }
@@ -222,20 +223,25 @@ static int64_t begin_timeout_ns(const struct client_session *s)
     return ms_to_ns(leader_search_timeout_ms(&s->search)) + queue_ns(s);
 }
 
-/* Returns when the link is given up for silence. */
+/* Returns when the link is given up for silence. While a large message advances, the answer may be
+ * behind it, and a new link would only begin that message again. A proxy may pass the connection's
+ * other streams to another server, so they prove nothing about the session's own.
+ *
+ * Invariant: a session does not leave a link for silence while its own large message advances. */
 static int64_t silence_at(const struct client_session *s)
 {
     int64_t at = NEVER_NS;
     if (s->has_jury && s->link == CLIENT_LINK_CONNECTING)
         return at;
     if (s->link == CLIENT_LINK_CONNECTING || s->link == CLIENT_LINK_BEGINNING)
-        at = s->link_since_ns + begin_timeout_ns(s) + (s->has_jury ? beat_timeout_ns(s) : 0);
+        at = ns_max(s->link_since_ns, s->proxied ? s->own_transfer_ns : s->transfer_ns) +
+             begin_timeout_ns(s) + (s->has_jury ? beat_timeout_ns(s) : 0);
     else if (s->beat_since_ns != 0)
-        at = s->beat_since_ns + beat_timeout_ns(s);
+        at = ns_max(s->beat_since_ns, s->transfer_ns) + beat_timeout_ns(s);
     if (s->echo_since_ns != 0)
-        at = ns_min(at,
-                    s->echo_since_ns + ms_to_ns(client_link_timeout_ms(s, CLIENT_SESSION_DEAF_MS,
-                                                                       CLIENT_SESSION_DEAF_PART)));
+        at = ns_min(at, ns_max(s->echo_since_ns, s->own_transfer_ns) +
+                            ms_to_ns(client_link_timeout_ms(s, CLIENT_SESSION_DEAF_MS,
+                                                            CLIENT_SESSION_DEAF_PART)));
     return ns_max(at, s->excused_until_ns);
 }
 
@@ -315,6 +321,10 @@ static int64_t unlinked_beat_at(const struct client_session *s)
 void client_link_tick(struct client_session *s, const struct client_event *event)
 {
     bool judges = event->kind == CLIENT_EVENT_TIME;
+    if (judges) {
+        s->own_transfer_ns = event->own_transfer_ns;
+        s->transfer_ns = ns_max(event->transfer_ns, event->own_transfer_ns);
+    }
     if (judges && silence_at(s) <= s->now_ns)
         excuse(s, event->late_ns);
     if (judges && silence_at(s) <= s->now_ns)
