@@ -54,6 +54,8 @@ enum replica_link {
 /* A reader that has this much waiting for it is slow: its watches are told no more
  * until it has read all (docs/semantics.md). */
 enum { STREAM_LAG_BYTES = 1024 * 1024 };
+/* A larger message to a session may have to wait for its turn (coordd/rpc/turns/turns.h). */
+enum { STREAM_LARGE_BYTES = 16 * 1024 };
 
 /* What a client's stream carries (proto/coord/v1/coord.proto). */
 enum replica_stream_kind {

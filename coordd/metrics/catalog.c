@@ -143,6 +143,8 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
     gauge(p, "coord_streams", c->host.rpc.streams_count, "Open streams and calls of clients.");
     counter(p, "coord_streams_refused_total", c->host.rpc.streams_refused,
             "Streams and calls that were refused.");
+    gauge(p, "coord_send_waiting_bytes", c->host.rpc.waiting_bytes,
+          "Bytes of messages to clients that wait for their turn.");
     gauge(p, "coord_forwarded_streams", c->host.rpc.forwarded_count,
           "Open streams and calls that this member forwards.");
     counter(p, "coord_forwarded_streams_total", c->host.rpc.forwarded_total,

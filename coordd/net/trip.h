@@ -1,13 +1,26 @@
-/* trip.h - what the kernel has measured of a connection's round trip. */
+/* trip.h - what the kernel has measured of a connection: its round trip, and its progress. */
 #ifndef COORD_NET_TRIP_H
 #define COORD_NET_TRIP_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* From here on, HTTP/2's first window of 64 KiB limits a connection to about 30 MB a second. */
 enum { TRIP_LONG_US = 2000 };
 
 /* Whether its shortest round trip so far was long. False for a UNIX socket. */
 bool trip_is_long(int fd);
+
+struct trip_progress {
+    uint32_t round_trip_us;   /* the shortest so far; 0: unknown */
+    uint64_t acked_bytes;     /* since the connection began */
+    uint64_t sacked_bytes;    /* after a lost packet; an estimate, like the next */
+    uint64_t in_flight_bytes; /* sent, and not among acked_bytes */
+};
+
+/* Returns false for a UNIX socket. */
+bool trip_read_progress(int fd, struct trip_progress *ret);
+/* Returns what acked_bytes will be when all that was written so far has arrived, or 0. */
+uint64_t trip_written_bytes(int fd);
 
 #endif

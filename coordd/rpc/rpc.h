@@ -13,6 +13,7 @@
  * - STREAM_LAGS comes right after the callback whose sending was too much, or at
  *   the begin of the next port_poll if it was sent outside of one.
  * - Messages to one stream or over one link arrive in order or the stream ends.
+ * - A large message to a session waits for its turn, and that session's later messages with it.
  *
  * May include: coordd/replica (the contract's structs), proto, libcoord/base, gRPC. */
 #ifndef COORD_RPC_RPC_H
@@ -39,7 +40,8 @@ enum {
     /* What may wait for one client to read; at the bound its stream is ended with
      * RESOURCE_EXHAUSTED, so that one slow reader costs nobody else. */
     RPC_STREAM_QUEUE_BYTES_MAX = 8 * 1024 * 1024,
-    /* The same over all clients' streams: those with the longest queues are ended. */
+    /* The same over all clients' streams: those with the longest queues are ended. A value that
+     * waits for several streams counts once. */
     RPC_ALL_QUEUES_BYTES_MAX = 256 * 1024 * 1024,
     /* What may wait for one peer; at the bound the link is broken. */
     RPC_LINK_QUEUE_BYTES_MAX = 64 * 1024 * 1024,
@@ -92,10 +94,11 @@ struct rpc *rpc_new(struct port_cell *cell, const struct rpc_options *options);
  * any more, and new calls get the same answer. Must not be called from a callback. Accepts NULL. */
 void rpc_free(struct rpc *rpc, const char *text);
 
-/* The bytes are copied. A stream that is unknown or ending is ignored. The
- * answer to an Execute ends its stream. */
+/* It may keep a reference to the bytes, which must not change. A stream that is unknown or ending
+ * is ignored. The answer to an Execute ends its stream. */
 void rpc_send_stream(struct rpc *rpc, uint64_t stream, const struct blob *bytes);
-/* What was queued leaves first. STREAM_CLOSED follows as an event. */
+/* What was queued leaves first, except for messages that wait in a crowd for their turn.
+ * STREAM_CLOSED follows as an event. */
 void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status,
                       const char *text);
 /* Dropped if no link stands. The same blob sent to several peers in a row is
@@ -129,6 +132,7 @@ void rpc_flush_peers(struct rpc *rpc);
 
 struct rpc_counters {
     uint32_t streams_count, links_count, forwarded_count, standbys_count; /* open now */
+    uint64_t waiting_bytes; /* for their turn; a shared value counts for each stream */
     /* Since rpc_new. */
     uint64_t streams_opened, streams_refused, forwarded_total;
     uint64_t client_bytes_in, client_bytes_out, peer_bytes_in, peer_bytes_out;

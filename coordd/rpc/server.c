@@ -15,6 +15,7 @@
 #include "coordd/net/trip.h"
 #include "coordd/rpc/credentials.h"
 #include "coordd/rpc/forward/forward.h"
+#include "coordd/rpc/stream_turns.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -266,6 +267,7 @@ enum rpc_result port_new(const struct port_options *options, struct port **ret, 
                            .counts = &port->counts};
     port->context = options->context;
     port->shared_slice = grpc_empty_slice();
+    turns_init(&port->turns, stream_turns_report);
     list_init(&port->streams_dirty);
     list_init(&port->streams_lagging);
     list_init(&port->streams_unread);

@@ -57,15 +57,27 @@ size_t streams_sent(const struct service *sv, const struct client_stream *s)
     return s->out.length + (s->step == sv->steps ? s->step_bytes : 0);
 }
 
-static void send_out(struct service *sv, struct client_stream *s)
+static void send_part(struct service *sv, const struct client_stream *s, size_t from, size_t to)
 {
     struct effect *e = effects_add(sv->out, EFFECT_SEND_STREAM);
+
+    e->stream = s->id;
+    e->bytes = blob_copy(slice_of(from == to ? NULL : s->out.data + from, to - from));
+}
+
+/* A large message may wait for its turn. The answer to Attach must not wait with it, because a
+ * client sends no KeepAlive before it has that answer. */
+static void send_out(struct service *sv, struct client_stream *s)
+{
+    size_t front = s->out.length > STREAM_LARGE_BYTES ? s->begun_bytes : 0;
 
     s->step_bytes = streams_sent(sv, s);
     s->step = sv->steps;
 
-    e->stream = s->id;
-    e->bytes = blob_copy(buffer_slice(&s->out));
+    if (front > 0)
+        send_part(sv, s, 0, front);
+    send_part(sv, s, front, s->out.length);
+    s->begun_bytes = 0;
     buffer_release(&s->out); /* an idle stream holds no memory */
     list_remove(&s->dirty);
 }
@@ -74,6 +86,7 @@ static void touched(struct service *sv, struct client_stream *s)
 {
     if (streams_sent(sv, s) > STREAM_STEP_BYTES_MAX) {
         buffer_clear(&s->out);
+        s->begun_bytes = 0;
         s->overflown = true; /* and not ended here: who sends may be going through its watches */
     }
     if (sv->dirty.previous != &s->dirty) {
@@ -101,7 +114,7 @@ static void drop_if_torn(const struct service *sv, struct client_stream *s)
         return;
     buffer_release(&s->out);
     list_remove(&s->dirty);
-    s->told_revision = 0;
+    s->told_revision = s->begun_bytes = 0;
 }
 
 void streams_flush(struct service *sv)
@@ -283,6 +296,7 @@ void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1_
     if (sv->link_host == NULL) {
         wire_put_varint(&s->out, REPLY_TERM, sv->leading_ballot);
         wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, state_sessions_count(sv->state));
+        s->begun_bytes = s->out.length;
     }
     touched(sv, s);
     status_tell_members(sv, s);

@@ -46,6 +46,7 @@ struct connection {
     atomic_bool overflowed;  /* it has exceeded a bound of unfinished.h */
     _Atomic int64_t read_ns; /* of the last read; 0 before connection_time_reads */
     struct window_updates window_updates;
+    uint64_t counted_bytes; /* see connection_counted_bytes */
 };
 
 /* The entry lives until `fd` is closed and nobody holds it. */
@@ -60,6 +61,8 @@ void connection_release(const struct connection *c);                  /* accepts
 /* Sets `lacks_tls`. */
 void connection_mark_plain(const struct connection *c);
 void connection_time_reads(const struct connection *c);
+/* Returns the counter that the turns of this connection share. Only the network thread uses it. */
+uint64_t *connection_counted_bytes(const struct connection *c);
 
 void connections_count_forwarded(struct connection_counts *counts, const char *principal, int by);
 uint32_t connections_of(const struct connection_counts *counts, const char *principal,

@@ -111,6 +111,8 @@ void origin_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind ki
                    const grpc_metadata_array *metadata, const struct connection *carrier);
 /* In place of connection_release, for a connection of the kind CONNECTION_FORWARDED. */
 void origin_release(struct rpc *rpc, const struct connection *client);
+/* Returns the connection over which such a client's messages leave this server. */
+const struct connection *origin_carrier(const struct connection *client);
 /* Applies new revocations, and stops counting the clients of silent forwarders. */
 void origins_tend(struct rpc *rpc, int64_t now_ns);
 

@@ -70,6 +70,11 @@ void origin_release(struct rpc *rpc, const struct connection *client)
     free(o);
 }
 
+const struct connection *origin_carrier(const struct connection *client)
+{
+    return container_of((struct connection *)(uintptr_t)client, struct origin, client)->carrier;
+}
+
 /* Refuses the call and returns NULL, unless its client is admitted. */
 static struct origin *origin_new(struct rpc *rpc, grpc_call *call,
                                  const grpc_metadata_array *metadata,

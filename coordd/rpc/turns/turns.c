@@ -1,0 +1,276 @@
+/* turns.c - see turns.h. The connections are looked at only while a stream has to wait. */
+#include "coordd/rpc/turns/turns.h"
+
+#include "libcoord/base/avl.h"
+#include "libcoord/base/check.h"
+#include "libcoord/base/units.h"
+
+enum {
+    ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
+    LOOK_MS = 2,                            /* between two looks, while streams wait */
+    LOOK_NS_PER_TURN = 10000, /* a look costs a system call for each turn, of a tenth of this */
+    SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
+    FORGET_MS = 250,          /* after so long without a look, other clients may be waiting */
+};
+
+static void forget_line(struct turns *t, int64_t now_ns)
+{
+    t->sample = t->period = (struct turns_tally){.since_ns = now_ns};
+    t->peak_bytes_s[0] = 0;
+    t->peak_bytes_s[1] = ASSUMED_BYTES_S;
+    t->count_max = TURNS_COUNT_MIN;
+    t->was_full = false;
+    t->first_ack_ns = NEVER_NS;
+    t->each_bytes_s = t->best_bytes_s = 0;
+    t->turns_ns = 0;
+}
+
+void turns_init(struct turns *t, turn_reporter *report)
+{
+    *t = (struct turns){.report = report};
+    forget_line(t, 0);
+    list_init(&t->waiting);
+    list_init(&t->running);
+}
+
+void turn_init(struct turn *turn, uint64_t *counted_bytes)
+{
+    *turn = (struct turn){0};
+    turn->counted_bytes = counted_bytes;
+    list_init(&turn->waiting);
+    list_init(&turn->running);
+}
+
+static uint64_t per_second(uint64_t bytes, int64_t ns)
+{
+    return bytes * 1000 / (uint64_t)(ns / NS_PER_MS + (ns % NS_PER_MS != 0));
+}
+
+static uint64_t load_of(const struct turn *turn)
+{
+    return per_second(turn->bytes, turn->horizon_ns);
+}
+
+/* The kernel remembers a connection's shortest round trip for minutes after a route has grown. The
+ * quickest first acknowledgement of all recent turns shows that, and no queue of ours delays it. */
+static int64_t horizon_of(const struct turns *t, const struct turn_report *r)
+{
+    int64_t trip_ns = ns_max(r->round_trip_ns, t->first_ack_ns == NEVER_NS ? 0 : t->first_ack_ns);
+
+    return ms_to_ns(TURN_HORIZON_MS) +
+           TURN_ROUND_TRIPS * ns_min(trip_ns, ms_to_ns(TURN_ROUND_TRIP_MS_MAX));
+}
+
+static bool has_room(const struct turns *t)
+{
+    return t->running_count < t->count_max || t->load_bytes_s < t->peak_bytes_s[0] ||
+           t->load_bytes_s < t->peak_bytes_s[1];
+}
+
+/* ---- measuring the line ---- */
+
+/* The line is full if turns slow each other down. Otherwise more of them are worth a try, if the
+ * count has kept streams waiting, or if the limit on the rate has let the throughput fall. */
+static void adapt_count(struct turns *t, int64_t period_ns)
+{
+    uint64_t bytes_s = per_second(t->period.bytes, period_ns);
+    uint64_t each_bytes_s = per_second(t->period.bytes, t->turns_ns);
+    uint32_t mean_count = (uint32_t)((t->turns_ns + period_ns * 3 / 4) / period_ns);
+    bool has_limited = mean_count <= t->count_max;
+
+    if (each_bytes_s > t->each_bytes_s || (has_limited && t->count_max == TURNS_COUNT_MIN))
+        t->each_bytes_s = each_bytes_s;
+    if (bytes_s > t->best_bytes_s)
+        t->best_bytes_s = bytes_s;
+    if (each_bytes_s < t->each_bytes_s * 3 / 4)
+        t->count_max /= 2;
+    else if (has_limited || bytes_s < t->best_bytes_s * 2 / 3)
+        t->count_max = 2 * mean_count;
+    if (t->count_max < TURNS_COUNT_MIN)
+        t->count_max = TURNS_COUNT_MIN;
+}
+
+/* The look took from began_ns to ended_ns. A tally counts from the start of one look to the end of
+ * another, so a pause of this thread cannot make the line seem faster. */
+static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t horizon_ns)
+{
+    if (began_ns - t->sample.since_ns >= ms_to_ns(SAMPLE_MS)) {
+        uint64_t bytes_s = per_second(t->sample.bytes, ended_ns - t->sample.since_ns);
+
+        if (bytes_s > t->peak_bytes_s[0])
+            t->peak_bytes_s[0] = bytes_s;
+        t->sample = (struct turns_tally){.since_ns = began_ns};
+    }
+    if (began_ns - t->period.since_ns < horizon_ns + ms_to_ns(TURN_HORIZON_MS))
+        return;
+    if (t->period.bytes == 0 ||
+        t->turns_ns == 0) { /* these clients are gone, which says nothing of the line */
+        forget_line(t, began_ns);
+        return;
+    }
+    if (t->was_full)
+        adapt_count(t, began_ns - t->period.since_ns);
+    /* Only a period in which streams had to wait can show that the line is slower than assumed. */
+    t->peak_bytes_s[1] =
+        t->was_full || t->peak_bytes_s[0] > ASSUMED_BYTES_S ? t->peak_bytes_s[0] : ASSUMED_BYTES_S;
+    t->was_full = false;
+    t->turns_ns = 0;
+    t->peak_bytes_s[0] = 0;
+    t->period = (struct turns_tally){.since_ns = began_ns};
+}
+
+/* ---- the end of a turn ---- */
+
+static void end_turn(struct turns *t, struct turn *turn)
+{
+    if (list_empty(&turn->running))
+        return;
+    list_remove(&turn->running);
+    t->running_count--;
+    t->load_bytes_s -= load_of(turn);
+}
+
+static bool is_late(const struct turn *turn, int64_t now_ns)
+{
+    return now_ns - turn->began_ns > turn->horizon_ns + ms_to_ns(TURN_LATE_MS);
+}
+
+/* A stall with bytes in flight is packet loss, and more turns would make that worse. It ends a turn
+ * only if not even the first packet was acknowledged, after TCP has sent it again. */
+static bool has_stopped(const struct turn *turn, const struct turn_report *r)
+{
+    int64_t still_ns = r->at_ns - turn->moved_ns - turn->horizon_ns;
+
+    if (r->in_flight_bytes == 0)
+        return still_ns > ms_to_ns(TURN_STOPPED_MS);
+    return turn->moved_ns == turn->began_ns && still_ns > ms_to_ns(TURN_GONE_MS);
+}
+
+static void count_delivered(struct turns *t, struct turn *turn, const struct turn_report *r)
+{
+    if (r->delivered_bytes > turn->delivered_bytes) {
+        if (turn->began_idle && turn->moved_ns == turn->began_ns) /* not yet at the last look */
+            t->first_ack_ns = ns_min(t->first_ack_ns, ns_max(t->looked_ns - turn->began_ns, 0));
+        turn->delivered_bytes = r->delivered_bytes;
+        turn->moved_ns = r->at_ns;
+    }
+    if (r->delivered_bytes > *turn->counted_bytes) {
+        t->sample.bytes += r->delivered_bytes - *turn->counted_bytes;
+        t->period.bytes += r->delivered_bytes - *turn->counted_bytes;
+        *turn->counted_bytes = r->delivered_bytes;
+    }
+}
+
+static void look(struct turns *t, int64_t now_ns)
+{
+    struct turn_report r = {.at_ns = now_ns};
+    int64_t horizon_ns = 0;
+
+    t->turns_ns += t->running_count * ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS));
+    for (struct list *at = t->running.next; at != &t->running;) {
+        struct turn *turn = container_of(at, struct turn, running);
+
+        at = at->next;
+        t->report(turn, &r);
+        count_delivered(t, turn, &r);
+        t->load_bytes_s -= load_of(turn);
+        turn->horizon_ns = horizon_of(t, &r);
+        t->load_bytes_s += load_of(turn);
+        horizon_ns = ns_max(horizon_ns, turn->horizon_ns);
+        if (r.is_done || has_stopped(turn, &r) || is_late(turn, now_ns))
+            end_turn(t, turn);
+    }
+    if (now_ns - t->looked_ns > ms_to_ns(FORGET_MS))
+        forget_line(t, now_ns);
+    else
+        measure(t, now_ns, r.at_ns, horizon_ns);
+    t->looked_ns = now_ns;
+}
+
+/* ---- the queue ---- */
+
+void turns_wait(struct turns *t, struct turn *turn)
+{
+    if (!list_empty(&turn->waiting))
+        return;
+    list_append(&t->waiting, &turn->waiting);
+    t->waiting_count++;
+}
+
+static int64_t may_look_at_ns(const struct turns *t)
+{
+    return t->looked_ns + (int64_t)t->running_count * LOOK_NS_PER_TURN;
+}
+
+static struct turn *next_waiter(const struct turns *t)
+{
+    return container_of(t->serves_newest ? t->waiting.previous : t->waiting.next, struct turn,
+                        waiting);
+}
+
+struct turn *turns_next(struct turns *t, int64_t now_ns)
+{
+    if (t->waiting_count == 0)
+        return NULL;
+    if (has_room(t) ? now_ns - t->looked_ns > ms_to_ns(FORGET_MS) / 4 : now_ns >= may_look_at_ns(t))
+        look(t, now_ns);
+    t->was_full |= !has_room(t);
+    return has_room(t) ? next_waiter(t) : NULL;
+}
+
+void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
+{
+    struct turn_report r;
+
+    CHECK(has_room(t) && t->waiting_count > 0 && turn == next_waiter(t)); /* TU2 */
+    t->serves_newest = !t->serves_newest;
+    t->report(turn, &r);
+    if (!list_empty(&turn->running)) /* the rest of its last turn is still on the line */
+        bytes += turn->bytes < r.in_flight_bytes ? turn->bytes : r.in_flight_bytes;
+    turns_leave(t, turn);
+    turn->bytes = bytes;
+    turn->horizon_ns = horizon_of(t, &r);
+    turn->began_idle = r.in_flight_bytes == 0;
+    turn->began_ns = turn->moved_ns = r.at_ns;
+    turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
+    list_append(&t->running, &turn->running);
+    t->running_count++;
+    t->load_bytes_s += load_of(turn);
+}
+
+void turns_withdraw(struct turns *t, struct turn *turn)
+{
+    t->waiting_count -= !list_empty(&turn->waiting);
+    list_remove(&turn->waiting);
+}
+
+void turns_leave(struct turns *t, struct turn *turn)
+{
+    turns_withdraw(t, turn);
+    end_turn(t, turn);
+}
+
+int64_t turns_wake_at_ns(const struct turns *t)
+{
+    if (t->waiting_count == 0)
+        return NEVER_NS;
+    return has_room(t) ? t->looked_ns : ns_max(may_look_at_ns(t), t->looked_ns + ms_to_ns(LOOK_MS));
+}
+
+void turns_check(const struct turns *t)
+{
+    uint32_t waiting_count = 0, running_count = 0;
+    uint64_t load_bytes_s = 0;
+
+    for (const struct list *at = t->waiting.next; at != &t->waiting; at = at->next)
+        waiting_count++;
+    for (struct list *at = t->running.next; at != &t->running; at = at->next) {
+        const struct turn *turn = container_of(at, struct turn, running);
+
+        CHECK(!is_late(turn, t->looked_ns)); /* TU3 */
+        running_count++;
+        load_bytes_s += load_of(turn);
+    }
+    CHECK(waiting_count == t->waiting_count && running_count == t->running_count &&
+          load_bytes_s == t->load_bytes_s); /* TU1 */
+}

@@ -1,0 +1,111 @@
+/* turns.h - decides when a stream may begin to send a large message.
+ *
+ * Transfers that share a line all last as long as their sum, and the answer to a KeepAlive waits
+ * behind the transfer on its connection. So a server runs only as many transfers as its line
+ * finishes quickly. Each of them is a turn, and the other streams wait.
+ *
+ * Turns go to the oldest and the newest waiter alternately. In the order of arrival alone, every
+ * answer of a long queue would be too late to be cached, and its client would ask again, for ever.
+ *
+ * A turn should end within its horizon: TURN_HORIZON_MS, plus the round trips of TCP's slow start.
+ * Its load is its size divided by its horizon. A turn begins while one of two limits has room:
+ *
+ *   rate    The loads add up to less than the highest rate at which clients have lately
+ *           acknowledged bytes, as in BBR (Cardwell et al., ACM Queue 14(5), 2016). The first
+ *           packets of a few turns already show a fast line, so distant clients hardly wait.
+ *   count   Few turns run. The count doubles for as long as that slows no turn down, which
+ *           serves a fleet whose clients are slower than the server's line.
+ *
+ * A turn ends when its client has acknowledged it, has stopped reading, or has had TURN_LATE_MS
+ * more than its horizon. The transfer goes on after that, but no longer keeps others waiting.
+ *
+ * Invariants:
+ * TU1  `load_bytes_s` and the two counts are the sums over the turns that run and that wait.
+ * TU2  A turn begins only while a limit has room, and every second one goes to the oldest waiter.
+ * TU3  After a look, no turn runs that is older than its horizon plus TURN_LATE_MS.
+ *
+ * Pure. Design: docs/internals/decisions/0073-large-messages-take-turns.md. */
+#ifndef COORD_RPC_TURNS_TURNS_H
+#define COORD_RPC_TURNS_TURNS_H
+
+#include <stdint.h>
+
+#include "libcoord/base/list.h"
+
+enum {
+    TURN_HORIZON_MS = 125,
+    TURN_ROUND_TRIPS = 7,         /* of a horizon: slow start and HTTP/2's window, for 256 KiB */
+    TURN_ROUND_TRIP_MS_MAX = 500, /* a longer one counts as this */
+    /* A turn ends after its horizon and one of these times. */
+    TURN_STOPPED_MS = 125, /* without progress, while nothing is in flight */
+    TURN_GONE_MS = 375,    /* without any acknowledgement */
+    TURN_LATE_MS = 2000,   /* in any case */
+    TURNS_COUNT_MIN = 2,
+};
+
+/* What the kernel knows of the connection of a turn. */
+struct turn_report {
+    int64_t at_ns;            /* read after the other fields */
+    int64_t round_trip_ns;    /* the shortest so far */
+    uint64_t delivered_bytes; /* since the connection began, with those acknowledged selectively */
+    uint64_t in_flight_bytes;
+    bool is_done; /* the turn's last byte is acknowledged, or the connection has ended */
+};
+
+/* One stream's part. A stream may wait for its next turn while its last one runs. */
+struct turn {
+    struct list waiting, running; /* in those lists of struct turns, or alone */
+    uint64_t *counted_bytes;      /* borrowed; see turn_init */
+    uint64_t bytes, delivered_bytes;
+    int64_t horizon_ns, began_ns, moved_ns;
+    bool began_idle; /* so the first acknowledgement is for its own bytes */
+};
+
+typedef void turn_reporter(const struct turn *turn, struct turn_report *ret);
+
+/* Bytes that clients have acknowledged since a time. */
+struct turns_tally {
+    int64_t since_ns;
+    uint64_t bytes;
+};
+
+/* The turns of one line. */
+struct turns {
+    turn_reporter *report;
+    struct list waiting, running; /* borrowed until turns_leave */
+    uint32_t waiting_count, running_count;
+    uint64_t load_bytes_s;
+    bool serves_newest; /* at the next turn */
+    int64_t looked_ns;
+    int64_t first_ack_ns; /* the shortest wait of a turn for its first; NEVER_NS: unknown */
+
+    struct turns_tally sample; /* a few milliseconds, for the limit on the rate */
+    uint64_t peak_bytes_s[2];  /* the best sample of this period, and of the one before */
+
+    struct turns_tally period; /* more than a horizon, for the limit on the count */
+    int64_t turns_ns;          /* the time of all turns in this period, added up */
+    bool was_full;             /* a stream had to wait in this period */
+    uint32_t count_max;
+    uint64_t best_bytes_s, each_bytes_s; /* the best period of all turns together, and of each */
+};
+
+void turns_init(struct turns *t, turn_reporter *report);
+/* All streams of one connection share *counted_bytes, so that its bytes count once. */
+void turn_init(struct turn *turn, uint64_t *counted_bytes);
+
+/* Puts the stream at the end of the queue, unless it waits already. */
+void turns_wait(struct turns *t, struct turn *turn);
+/* Returns the stream whose turn has come, or NULL. The caller must then call turns_begin. */
+struct turn *turns_next(struct turns *t, int64_t now_ns);
+void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes);
+/* Takes the stream out of the queue. A turn that runs goes on. */
+void turns_withdraw(struct turns *t, struct turn *turn);
+/* Takes the stream out of the queue, and ends its turn. */
+void turns_leave(struct turns *t, struct turn *turn);
+/* Returns when to call turns_next again, or NEVER_NS if no stream waits. */
+int64_t turns_wake_at_ns(const struct turns *t);
+
+/* Ends the process unless TU1 and TU3 hold. For tests: it visits every turn. */
+void turns_check(const struct turns *t);
+
+#endif

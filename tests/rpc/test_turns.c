@@ -1,0 +1,139 @@
+/* test_turns.c - when a turn begins and ends. `coord-sim --lines` plays whole fleets. */
+#include "coordd/rpc/turns/turns.h"
+#include "libcoord/base/units.h"
+#include "tests/support/runner.h"
+
+#include <CUnit/CUnit.h>
+
+enum { STREAMS = 100, BYTES = 250000, FIRST_COUNT = 4, PACKET_BYTES = 1448 };
+
+static struct turns turns;
+static struct turn streams[STREAMS];
+static struct turn_report reports[STREAMS];
+static uint64_t counted[STREAMS];
+static int64_t now_ns, pause_ns;
+static int begun_count;
+
+static void report(const struct turn *turn, struct turn_report *ret)
+{
+    *ret = reports[turn - streams];
+    ret->at_ns = now_ns + pause_ns;
+}
+
+static void pass_ms(int ms)
+{
+    for (int i = 0; i < ms; i++) {
+        now_ns += NS_PER_MS;
+        for (struct turn *next; (next = turns_next(&turns, now_ns)) != NULL; begun_count++) {
+            CU_ASSERT_PTR_EQUAL(next, &streams[begun_count]);
+            turns_begin(&turns, next, BYTES);
+        }
+        turns_check(&turns);
+    }
+}
+
+/* They wait in the order 0, 2, 4, ... 5, 3, 1, so that their turns come by their numbers. */
+static void begin(bool on_one_connection)
+{
+    turns_init(&turns, report);
+    now_ns = NS_PER_S;
+    pause_ns = begun_count = 0;
+    for (int i = 0; i < STREAMS; i++) {
+        reports[i] = (struct turn_report){0};
+        turn_init(&streams[i], &counted[on_one_connection ? 0 : i]);
+    }
+    for (int i = 0; i < STREAMS; i++)
+        turns_wait(&turns, &streams[i < STREAMS / 2 ? 2 * i : 2 * (STREAMS - i) - 1]);
+    pass_ms(1);
+    CU_ASSERT_EQUAL_FATAL(begun_count, FIRST_COUNT);
+}
+
+static void acknowledge(int count, uint64_t delivered_bytes, uint64_t in_flight_bytes)
+{
+    for (int i = 0; i < count; i++) {
+        reports[i].delivered_bytes = delivered_bytes;
+        reports[i].in_flight_bytes = in_flight_bytes;
+    }
+}
+
+static void test_turns__an_acknowledged_turn_makes_room_for_the_oldest_waiter(void)
+{
+    begin(false);
+    turns_leave(&turns, &streams[STREAMS - 1]);
+    reports[1].is_done = true;
+    pass_ms(1);
+    CU_ASSERT_EQUAL(begun_count, FIRST_COUNT + 1);
+    CU_ASSERT_EQUAL(turns.waiting_count, STREAMS - 1 - begun_count);
+    CU_ASSERT(turns_wake_at_ns(&turns) > now_ns);
+}
+
+static void test_turns__a_stall_with_bytes_in_flight_keeps_its_turn_until_it_is_late(void)
+{
+    begin(false);
+    acknowledge(FIRST_COUNT, PACKET_BYTES, PACKET_BYTES);
+    pass_ms(TURN_HORIZON_MS + TURN_LATE_MS);
+    CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
+    pass_ms(2);
+    CU_ASSERT_EQUAL(begun_count, 2 * FIRST_COUNT);
+}
+
+static void test_turns__a_client_that_reads_nothing_soon_loses_its_turn(void)
+{
+    begin(false);
+    acknowledge(FIRST_COUNT, PACKET_BYTES, 0);
+    pass_ms(TURN_HORIZON_MS + TURN_STOPPED_MS);
+    CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
+    pass_ms(3);
+    CU_ASSERT(list_empty(&streams[0].running));
+}
+
+static void test_turns__a_client_that_acknowledges_nothing_loses_its_turn(void)
+{
+    begin(false);
+    acknowledge(FIRST_COUNT, 0, PACKET_BYTES);
+    pass_ms(TURN_HORIZON_MS + TURN_GONE_MS);
+    CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
+    pass_ms(2);
+    CU_ASSERT_EQUAL(begun_count, 2 * FIRST_COUNT);
+}
+
+/* Each of the first turns gets 100 kB acknowledged within one sample of 10 ms. */
+static int count_after_a_burst(bool on_one_connection, int pause_ms)
+{
+    begin(on_one_connection);
+    acknowledge(FIRST_COUNT, 100000, PACKET_BYTES);
+    pass_ms(9);
+    pause_ns = ms_to_ns(pause_ms);
+    pass_ms(1);
+    return begun_count;
+}
+
+static void test_turns__a_fast_line_gets_as_many_turns_as_it_carries_in_a_horizon(void)
+{
+    CU_ASSERT_EQUAL(count_after_a_burst(false, 0), 20); /* 40 MB a second, for 125 ms */
+}
+
+static void test_turns__the_bytes_of_a_shared_connection_count_once(void)
+{
+    CU_ASSERT_EQUAL(count_after_a_burst(true, 0), 5);
+}
+
+static void test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster(void)
+{
+    CU_ASSERT_EQUAL(count_after_a_burst(false, 30), 5);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_turns__an_acknowledged_turn_makes_room_for_the_oldest_waiter),
+        TEST(test_turns__a_stall_with_bytes_in_flight_keeps_its_turn_until_it_is_late),
+        TEST(test_turns__a_client_that_reads_nothing_soon_loses_its_turn),
+        TEST(test_turns__a_client_that_acknowledges_nothing_loses_its_turn),
+        TEST(test_turns__a_fast_line_gets_as_many_turns_as_it_carries_in_a_horizon),
+        TEST(test_turns__the_bytes_of_a_shared_connection_count_once),
+        TEST(test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster),
+    };
+
+    return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
