@@ -12,6 +12,7 @@
 
 #include "libcoord/base/check.h"
 #include "tests/sim/byzantine/byzantine.h"
+#include "tests/sim/lines/lines.h"
 #include "tests/sim/search/search.h"
 #include "tests/sim/series.h"
 
@@ -36,6 +37,7 @@ static const char usage[] =
     "  --clients N    with --search: a crowd of N, whose leader fails\n"
     "  --balanced     with --clients: the crowd reaches only a load balancer\n"
     "  --count        with --search: count ended jobs and other failures, and go on\n"
+    "  --lines        a large change on a line of limited bandwidth, and a model of the leader\n"
     "  --byzantine    simulate liars: agreement alone, and whole cells in some runs\n"
     "  --cells        with --byzantine: a whole cell in every run\n"
     "  --liars N      with --byzantine: 0 to 3 in every run (default: each run draws 0 to 2)\n"
@@ -49,7 +51,7 @@ struct options {
     uint32_t seconds, jobs;
     bool fresh, has_seed, trace, quiet;
     const char *seeds;
-    bool byzantine, cells, zookeeper, search, balanced, count;
+    bool byzantine, cells, zookeeper, search, balanced, count, lines;
     uint64_t clients; /* 0: drawn */
     int liars;        /* -1: drawn */
     struct simulator simulator;
@@ -86,27 +88,17 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},
-        {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'},
-        {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},
-        {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},
-        {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},
-        {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},
-        {"cells", no_argument, NULL, 'c'},
-        {"successive", no_argument, NULL, 'U'},
-        {"zookeeper", no_argument, NULL, 'z'},
-        {"search", no_argument, NULL, 'r'},
-        {"clients", required_argument, NULL, 'C'},
-        {"balanced", no_argument, NULL, 'A'},
-        {"count", no_argument, NULL, 'o'},
-        {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
+        {"successive", no_argument, NULL, 'U'},    {"zookeeper", no_argument, NULL, 'z'},
+        {"search", no_argument, NULL, 'r'},        {"clients", required_argument, NULL, 'C'},
+        {"balanced", no_argument, NULL, 'A'},      {"count", no_argument, NULL, 'o'},
+        {"lines", no_argument, NULL, 'L'},         {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -160,6 +152,9 @@ static int parse(int argc, char **argv, struct options *o)
         case 'r':
             o->search = true;
             break;
+        case 'L':
+            o->lines = true;
+            break;
         case 'A':
             o->balanced = true;
             break;
@@ -202,9 +197,12 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("--balanced needs --clients");
     if (o->search && (o->zookeeper || o->byzantine))
         return complain("--search has its own clients and servers");
+    if (o->lines && (o->search || o->zookeeper || o->byzantine))
+        return complain("--lines has its own clients and servers");
     const struct search_options search = {(uint32_t)o->clients, o->balanced, o->count};
     o->simulator = o->byzantine   ? byzantine_simulator(o->liars, o->cells)
                    : o->search    ? search_simulator(search)
+                   : o->lines     ? lines_simulator
                    : o->zookeeper ? zookeeper_simulator
                                   : paxos_simulator;
     return 0;
