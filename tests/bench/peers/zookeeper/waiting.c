@@ -6,7 +6,7 @@
 
 #include "tests/bench/peers/zookeeper/load.h"
 
-enum { TOLD_MS = 10000, SETTLE_MS = 5000, STEP_MS = 20, READY_MAX = 256 };
+enum { TOLD_MS = 60000, SETTLE_MS = 5000, STEP_MS = 20, READY_MAX = 256 };
 
 static const char watched[] = "/bench/watched";
 
@@ -33,8 +33,8 @@ static bool is_told(uint32_t link, bool with_value)
     struct conn *c = &conns[link];
     struct reply r;
     if (wire_reply(c, &r)) {
-        if (r.error != 0 || reply_number(&r) != VALUE_BYTES ||
-            memcmp(r.at, value, VALUE_BYTES) != 0)
+        if (r.error != 0 || reply_number(&r) != options.value_bytes ||
+            memcmp(r.at, value, options.value_bytes) != 0)
             die("a watcher did not read the new value");
         return true;
     }

@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""A change that needs seconds to cross a line costs no lock, and is sent about once. tests/bench/lines judges its time."""
+
+import contextlib
+import os
+import unittest
+
+from support import cell, lines, unshared
+
+WAITING = "coord_send_waiting_bytes"
+
+
+class Lines(unittest.TestCase):
+    def start(self, count):
+        stack = self.enterContext(contextlib.ExitStack())
+        places = [lines.place(number, stack) for number in range(1, count + 1)]
+        if cell.run(
+            [
+                *places[0]["server"],
+                "/usr/sbin/tc",
+                *"qdisc add dev eth0 root tbf rate 1gbit burst 1mb latency 1s".split(),
+            ]
+        ).returncode:
+            self.skipTest("the kernel has no tbf")
+        own = lines.PlacedCell(places)
+        own.options = cell.STEADY
+        self.enterContext(own).ok("put", "/config", "first")
+        return own
+
+    def test_holders_keep_their_locks_while_a_change_fills_the_leaders_line(self):
+        own, count = self.start(1), cell.sized(120, 400)
+        holders = self.enterContext(lines.Holders(own, count))
+        holders.counts()
+        leader = own.leader()
+        lines.shape("eth0", 40, own.places[leader.id - 1]["server"])
+        outcome = lines.change(
+            own,
+            holders,
+            cell.deadline(30),
+            lambda: cell.until(lambda: own.metric(leader, WAITING) > 0, 10, "messages wait for their turn"),
+        )
+        self.assertEqual((outcome.values, outcome.lapses, outcome.elections), (count, 0, 0))
+        self.assertLess(outcome.times_the_bytes, 1.3)
+        self.assertEqual(own.metric(leader, WAITING), 0)
+
+    def test_forwarded_sessions_take_turns(self):
+        own = self.start(3)
+        leader, follower = own.leader(), own.followers()[0]
+        # What this namespace sends itself does not reach the leader. The members' packets pass.
+        lines.sh(f"ip rule add iif lo to {own.places[leader.id - 1]['host']} ipproto tcp dport {leader.port} prohibit")
+        self.addCleanup(lines.sh, "ip rule delete iif lo")
+        holders = self.enterContext(lines.Holders(own, 40, COORD_ENDPOINTS=follower.address))
+        holders.counts()
+        self.assertGreaterEqual(own.metric(follower, "coord_forwarded_streams"), holders.count)
+        lines.shape("eth0", 20, own.places[leader.id - 1]["server"])
+        own.ok("put", "/config", input="x" * lines.VALUE_BYTES)
+        cell.until(lambda: own.metric(leader, WAITING) > 0, 10, "messages wait for their turn")
+        cell.until(lambda: holders.counts()[0] == holders.count, 30, "all have the value")
+        self.assertEqual(holders.counts()[1], 0)
+
+    def test_a_large_value_is_written_and_read_on_a_thin_line(self):
+        own, value = self.start(1), "x" * lines.VALUE_BYTES
+        lines.shape("v1", 0.8)
+        lines.shape("eth0", 0.8, own.places[0]["server"])
+        self.assertEqual(own.ctl("--deadline=60s", "put", "/config", input=value).returncode, 0)
+        with own.begin("watch", "--render", f"{own.top}/file", "/config"):
+            cell.until(lambda: os.path.exists(f"{own.top}/file"), 20, "the value has arrived")
+        self.assertLess(lines.sent_bytes(own.places), 1.5 * len(value))
+
+
+if __name__ == "__main__":
+    unshared.main()
