@@ -7,6 +7,7 @@ add_library(coord_common STATIC
     json.c
     json_forms.c
     kind.c
+    liars.c
     memory.c
     mirror.c
     paths.c

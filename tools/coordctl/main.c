@@ -13,6 +13,7 @@
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/lookalike.h"
 #include "libcoord/system/ending.h"
+#include "tools/common/liars.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -146,6 +147,7 @@ int main(int argc, char **argv)
     ending_prepare();
     if (argc > 2 && strcmp(argv[1], "__complete") == 0)
         return complete_main(argc - 2, argv + 2);
+    liars_warn_from_now_on();
 
     struct arguments a;
     char why[ARGUMENTS_WHY_BYTES];

@@ -4,14 +4,26 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "libcoord/src/byzantine/outvoted_listener.h"
 #include "libcoord/src/ops/survey.h"
 
 #define CAVEAT "(this client's observation, not a proof)"
 
+static void (*own_listener)(uint32_t member);
+static _Atomic uint64_t told_keys[JURY_MEMBERS]; /* of which the listener has heard last, or 0 */
+
+void outvoted_listen(void (*listener)(uint32_t member))
+{
+    own_listener = listener;
+}
+
 void outvoted_collect(struct coord_client *c, struct jury *jury)
 {
-    for (struct jury_speaker who; jury_outvoted(jury, &who);)
+    for (struct jury_speaker who; jury_outvoted(jury, &who);) {
         atomic_store(&c->outvoted_keys[who.member - 1], who.key);
+        if (own_listener != NULL && atomic_exchange(&told_keys[who.member - 1], who.key) != who.key)
+            own_listener(who.member);
+    }
 }
 
 void outvoted_meet(struct coord_client *c, struct jury_speaker server)

@@ -2,10 +2,11 @@
 """A client names the member whose answers the others outvote, and no honest one."""
 
 import json
+import re
 import subprocess
 import unittest
 
-from support import byzantine, cell, release
+from support import byzantine, cell, gateways, release
 
 
 class Outvoted(unittest.TestCase):
@@ -47,6 +48,21 @@ class Outvoted(unittest.TestCase):
         new.join(own.invite(*words), *byzantine.SMALL, "--tls-dir", str(folder))
         own.ok("--deadline", "60s", "member", *words)
         cell.until(lambda: self.observe() == "outvoted:", 30, "the successor is not blamed")
+
+    def test_coordctl_and_the_gateway_warn_once_of_a_liar_while_the_cell_serves(self):
+        own = self.enterContext(byzantine.Byzantine({3: "false-report"}))
+        gateway = self.enterContext(gateways.Gateway(own))
+        watcher = self.enterContext(own.begin("--deadline", "60s", "watch", "/ready"))
+
+        def write_and_list_warnings():
+            own.ok("--deadline", "60s", "put", "/ready", "again")
+            self.assertEqual(gateway.ask("GET", "/v1/nodes/ready").status, 200)
+            said = watcher.complained(), gateway.running.complained()
+            return [re.findall(r"warning: member (\d) was outvoted", each) for each in said]
+
+        cell.until(lambda: all(write_and_list_warnings()), 60, "both warn")
+        for _ in range(5):
+            self.assertEqual(write_and_list_warnings(), [["3"], ["3"]])
 
     def test_nobody_is_named_in_an_upgrade(self):
         release.V0_9.build()
