@@ -87,9 +87,13 @@ static void add_byzantine(cJSON *object, const coord_member_list *list)
     json_add_u64(object, "term", list->term);
     json_add_u64(object, "view", list->view);
     cJSON *liars = cJSON_AddArrayToObject(object, "lied");
-    for (size_t i = 0; i < list->count; i++)
+    cJSON *enforcing = cJSON_AddArrayToObject(object, "enforces_admitted");
+    for (size_t i = 0; i < list->count; i++) {
         if (list->members[i]->lied)
             cJSON_AddItemToArray(liars, cJSON_CreateNumber(list->members[i]->id));
+        if (list->members[i]->enforces_admitted)
+            cJSON_AddItemToArray(enforcing, cJSON_CreateNumber(list->members[i]->id));
+    }
 }
 
 void json_add_cell(cJSON *object, const coord_member_list *list)

@@ -78,6 +78,8 @@ typedef struct coord_member_info {
     uint64_t quorum_trip_us; /* the network's round trip to its nearest majority, or 0 */
     /* Since 0.7. */
     uint64_t cpu_wait_us; /* how long it waits for a processor, or 0; only from coord_status_get */
+    /* Since 0.11. */
+    bool enforces_admitted; /* in a Byzantine cell: it admits only the users of its admitted.txt */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

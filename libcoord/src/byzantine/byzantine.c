@@ -112,6 +112,11 @@ static const struct {
                          "repair the network, or look for `link-rejected` in its log"},
 };
 
+static const char *admitted_by(const status *m)
+{
+    return m != NULL && m->byzantine != NULL ? m->byzantine->admitted_hash : "";
+}
+
 static void add_verdicts(coord_status *s, const struct agreed_status *t)
 {
     s->revision = agreed_floor(t, revision_of);
@@ -124,6 +129,7 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
         const enum agreed_absence absence = agreed_absence(t, id);
         coord_member_info *m = member_list_find(s->list, id);
         m->lied = agreed_liar(t, id);
+        m->enforces_admitted = admitted_by(t->of[id - 1])[0] != '\0';
         if (absence == ABSENCE_NONE)
             continue;
         survey_warn(s, absences[absence].kind, id, absences[absence].remedy, "member %u %s", id,
@@ -132,11 +138,6 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
         m->unfit = "it takes no part";
         s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
     }
-}
-
-static const char *admitted_by(const status *m)
-{
-    return m != NULL && m->byzantine != NULL ? m->byzantine->admitted_hash : "";
 }
 
 /* Compares each member's admitted.txt with the most common one. */

@@ -187,8 +187,12 @@ class Files(Scene):
     def test_status_compares_the_files_and_a_removed_user_is_cut_off(self):
         own = self.cell
         self.assertEqual(self.warnings(), [])
+        self.assertIn("users     all whom the CA certifies", own.ok("status"))
+        self.assertEqual(own.json("status")["byzantine"]["enforces_admitted"], [])
         own.admit(self.root_line + self.bob_line, 1, 2, 3, 4)
         self.wait_warning("member 5 has no admitted.txt")
+        cell.until(lambda: own.json("status")["byzantine"]["enforces_admitted"] == [1, 2, 3, 4], 30, "four lists")
+        cell.until(lambda: "admitted.txt is in force on 4 of 5 members" in own.ok("status"), 30, "status says so")
         own.admit(
             f"\ufeff# the same users\r\n\r\n{self.bob_line}\t{self.bob_line.strip()}\r\n{self.root_line.strip()}", 5
         )

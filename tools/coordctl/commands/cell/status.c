@@ -124,9 +124,21 @@ static void pending_lines(const coord_status *status)
     }
 }
 
+static void users_line(const coord_member_list *list)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        count += list->members[i]->enforces_admitted;
+    if (count == 0)
+        printf("users     all whom the CA certifies; no member reports an admitted.txt\n");
+    else
+        printf("users     admitted.txt is in force on %zu of %zu members\n", count, list->count);
+}
+
 static void byzantine_lines(const coord_member_list *list)
 {
     printf("kind      byzantine (term %" PRIu64 ", view %" PRIu64 ")\n", list->term, list->view);
+    users_line(list);
     for (size_t i = 0; i < list->count; i++)
         if (list->members[i]->lied)
             printf("lied      member %" PRIu32 "; three members hold the proof\n"
