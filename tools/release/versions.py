@@ -34,6 +34,7 @@ PLACES = (
     ("docs/reference/clients.md", r"image: coord:", "number"),
     ("docs/use/java.md", r"target/coord-client-", "number"),
     ("docs/use/java.md", r"<artifactId>coord-client</artifactId>\s*<version>", "number"),
+    ("docs/use/scheduled-jobs.md", r"COPY --from=\S+:", "number"),
     ("docs/use/other-languages.md", r"image: \S+:", "number"),
     ("tests/compat/differences.toml", rf'^file = "docs/\S+\.md"\nold = "{NUMBER}"\nnew = "', "number"),
 )
