@@ -190,8 +190,8 @@ COORD_API void coord_keeper_return(coord_session *session);
  * until they are released.
  *
  * For a last write, the work calls coord_session_resume and then writes. Resume only after this
- * function has returned, or after a call has returned COORD_ERR_CANCELLED. So a handler that also
- * sets a flag for other threads sets it last.
+ * function has returned, or after coord_lock_sleep has returned COORD_ERR_CANCELLED. So a handler
+ * that also sets a flag for other threads sets it last.
  *
  * A later coord_keeper_close waits at most 0.4 s and three round trips for the cell. */
 COORD_API void coord_keeper_stop(coord_keeper *keeper);

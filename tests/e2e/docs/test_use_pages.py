@@ -93,6 +93,16 @@ class Library(Page):
         self.assertIn("we hold ", self.follow("Linking your program"))
         self.assertEqual((self.folder / "log.txt").read_text(), "one line\n")
 
+    def test_a_leader_writes_once_more_after_its_stop(self):
+        program = read("docs/examples/lead.c").replace("            return e;", "            break;")
+        last = self.documented("A last write", "c")
+        (self.folder / "main.c").write_text(program.replace("    return COORD_OK;", last + "    return COORD_OK;"))
+        command = [build_program(self.folder / "main.c", self.folder / "main"), "/leader", "a"]
+        leader = self.enterContext(cell.Running(command, env=self.cell.environment()))
+        leader.line()
+        leader.process.terminate()
+        self.assertEqual((leader.wait(), self.cell.ok("get", "/demo/state").strip()), (0, "stopped"))
+
     def test_an_exception_in_the_work_ends_the_leadership(self):
         (self.folder / "main.cc").write_text(THROWS.replace("WORK", self.documented("The work must return", "cpp")))
         program = build_program(self.folder / "main.cc", self.folder / "main", "-lstdc++")

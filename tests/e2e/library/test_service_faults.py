@@ -25,7 +25,13 @@ EPOCH_COUNTER_BITS = 20
 
 def until(condition, what):
     """Polls slowly, because many waits last a whole lease."""
-    return cell.until(lambda: condition() or time.sleep(0.3), 60, what)
+
+    def check():
+        if not (result := condition()):
+            time.sleep(0.3)
+        return result
+
+    return cell.until(check, 60, what)
 
 
 class Service(contextlib.ExitStack):
