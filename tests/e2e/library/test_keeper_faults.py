@@ -138,11 +138,11 @@ class Cells(Users):
     def test_in_a_byzantine_cell(self):
         self.recover_in(byzantine.Byzantine())
 
-    def test_with_the_servers_of_0_9(self):
-        if release.V0_9.missing():
-            self.skipTest(release.V0_9.missing())
-        release.V0_9.build()
-        self.recover_in(cell.Cell(1, program=release.V0_9.coordd))
+    def test_with_the_servers_of_0_5(self):
+        if release.V0_5.missing():
+            self.skipTest(release.V0_5.missing())
+        release.V0_5.build()
+        self.recover_in(cell.Cell(1, program=release.V0_5.coordd))
 
     def test_a_lasting_refusal_is_made_known(self):
         self.cell = own = self.enterContext(secure.Secured())
