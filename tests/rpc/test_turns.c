@@ -74,20 +74,24 @@ static void test_turns__a_stall_with_bytes_in_flight_keeps_its_turn_until_it_is_
     pass_ms(TURN_HORIZON_MS + TURN_LATE_MS);
     CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
     pass_ms(2);
-    CU_ASSERT_EQUAL(begun_count, 2 * FIRST_COUNT);
+    CU_ASSERT(begun_count > FIRST_COUNT);
 }
 
-static void test_turns__a_client_that_reads_nothing_soon_loses_its_turn(void)
+static void test_turns__a_client_that_reads_nothing_makes_room_until_it_goes_on(void)
 {
     begin(false);
     acknowledge(FIRST_COUNT, PACKET_BYTES, 0);
     pass_ms(TURN_HORIZON_MS + TURN_STOPPED_MS);
     CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
     pass_ms(3);
-    CU_ASSERT(list_empty(&streams[0].running));
+    CU_ASSERT(begun_count > FIRST_COUNT);
+    CU_ASSERT_EQUAL(turns.active_count, begun_count - FIRST_COUNT);
+    acknowledge(FIRST_COUNT, 2 * PACKET_BYTES, 0);
+    pass_ms(1);
+    CU_ASSERT_EQUAL(turns.active_count, begun_count);
 }
 
-static void test_turns__a_client_that_acknowledges_nothing_loses_its_turn(void)
+static void test_turns__a_client_that_acknowledges_nothing_makes_room(void)
 {
     begin(false);
     acknowledge(FIRST_COUNT, 0, PACKET_BYTES);
@@ -123,16 +127,32 @@ static void test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster
     CU_ASSERT_EQUAL(count_after_a_burst(false, 30), 5);
 }
 
+/* Every 200 ms, the line hands over the acknowledgements of 400 kB at once. */
+static void test_turns__late_turns_show_that_bursts_have_feigned_a_fast_line(void)
+{
+    begin(false);
+    for (uint64_t burst = 1; burst <= 13; burst++) {
+        for (int i = 0; i < begun_count; i++) {
+            reports[i].delivered_bytes += 400000 / turns.running_count;
+            reports[i].in_flight_bytes = PACKET_BYTES;
+        }
+        pass_ms(200);
+        CU_ASSERT(burst != 5 || turns.running_count >= 19);
+    }
+    CU_ASSERT(turns.running_count <= 8);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_turns__an_acknowledged_turn_makes_room_for_the_oldest_waiter),
         TEST(test_turns__a_stall_with_bytes_in_flight_keeps_its_turn_until_it_is_late),
-        TEST(test_turns__a_client_that_reads_nothing_soon_loses_its_turn),
-        TEST(test_turns__a_client_that_acknowledges_nothing_loses_its_turn),
+        TEST(test_turns__a_client_that_reads_nothing_makes_room_until_it_goes_on),
+        TEST(test_turns__a_client_that_acknowledges_nothing_makes_room),
         TEST(test_turns__a_fast_line_gets_as_many_turns_as_it_carries_in_a_horizon),
         TEST(test_turns__the_bytes_of_a_shared_connection_count_once),
         TEST(test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster),
+        TEST(test_turns__late_turns_show_that_bursts_have_feigned_a_fast_line),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);

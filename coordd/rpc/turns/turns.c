@@ -21,6 +21,7 @@ static void forget_line(struct turns *t, int64_t now_ns)
     t->count_max = TURNS_COUNT_MIN;
     t->was_full = false;
     t->first_ack_ns = NEVER_NS;
+    t->late_ns = 0;
     t->each_bytes_s = t->best_bytes_s = 0;
     t->turns_ns = 0;
 }
@@ -48,7 +49,7 @@ static uint64_t per_second(uint64_t bytes, int64_t ns)
 
 static uint64_t load_of(const struct turn *turn)
 {
-    return per_second(turn->bytes, turn->horizon_ns);
+    return turn->is_paused ? 0 : per_second(turn->bytes, turn->horizon_ns);
 }
 
 /* The kernel remembers a connection's shortest round trip for minutes after a route has grown. The
@@ -61,10 +62,18 @@ static int64_t horizon_of(const struct turns *t, const struct turn_report *r)
            TURN_ROUND_TRIPS * ns_min(trip_ns, ms_to_ns(TURN_ROUND_TRIP_MS_MAX));
 }
 
+/* Bursts of acknowledgements can feign a fast line. Turns are then late, and would pile up, because
+ * each makes room for another. So after a late turn, the throughput of a whole period counts too.
+ */
 static bool has_room(const struct turns *t)
 {
-    return t->running_count < t->count_max || t->load_bytes_s < t->peak_bytes_s[0] ||
-           t->load_bytes_s < t->peak_bytes_s[1];
+    bool was_late = t->late_ns != 0 && t->looked_ns - t->late_ns < ms_to_ns(TURN_LATE_MS);
+
+    if (t->active_count < t->count_max)
+        return true;
+    if (was_late && t->load_bytes_s >= 2 * t->last_bytes_s)
+        return false;
+    return t->load_bytes_s < t->peak_bytes_s[0] || t->load_bytes_s < t->peak_bytes_s[1];
 }
 
 /* ---- measuring the line ---- */
@@ -110,6 +119,7 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
     }
     if (t->was_full)
         adapt_count(t, began_ns - t->period.since_ns);
+    t->last_bytes_s = per_second(t->period.bytes, ended_ns - t->period.since_ns);
     /* Only a period in which streams had to wait can show that the line is slower than assumed. */
     t->peak_bytes_s[1] =
         t->was_full || t->peak_bytes_s[0] > ASSUMED_BYTES_S ? t->peak_bytes_s[0] : ASSUMED_BYTES_S;
@@ -121,13 +131,25 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
 
 /* ---- the end of a turn ---- */
 
+static void charge(struct turns *t, const struct turn *turn)
+{
+    t->active_count += !turn->is_paused;
+    t->load_bytes_s += load_of(turn);
+}
+
+static void discharge(struct turns *t, const struct turn *turn)
+{
+    t->active_count -= !turn->is_paused;
+    t->load_bytes_s -= load_of(turn);
+}
+
 static void end_turn(struct turns *t, struct turn *turn)
 {
     if (list_empty(&turn->running))
         return;
     list_remove(&turn->running);
     t->running_count--;
-    t->load_bytes_s -= load_of(turn);
+    discharge(t, turn);
 }
 
 static bool is_late(const struct turn *turn, int64_t now_ns)
@@ -135,8 +157,8 @@ static bool is_late(const struct turn *turn, int64_t now_ns)
     return now_ns - turn->began_ns > turn->horizon_ns + ms_to_ns(TURN_LATE_MS);
 }
 
-/* A stall with bytes in flight is packet loss, and more turns would make that worse. It ends a turn
- * only if not even the first packet was acknowledged, after TCP has sent it again. */
+/* A stall with bytes in flight is packet loss, and more turns would make that worse. It pauses a
+ * turn only if not even the first packet was acknowledged, after TCP has sent it again. */
 static bool has_stopped(const struct turn *turn, const struct turn_report *r)
 {
     int64_t still_ns = r->at_ns - turn->moved_ns - turn->horizon_ns;
@@ -161,23 +183,34 @@ static void count_delivered(struct turns *t, struct turn *turn, const struct tur
     }
 }
 
+/* A client that has stopped or is gone must not make the other turns seem slow. */
+static bool uses_line(const struct turn *turn, const struct turn_report *r)
+{
+    return turn->moved_ns != turn->began_ns &&
+           (r->in_flight_bytes > 0 || turn->moved_ns == r->at_ns);
+}
+
 static void look(struct turns *t, int64_t now_ns)
 {
     struct turn_report r = {.at_ns = now_ns};
     int64_t horizon_ns = 0;
 
-    t->turns_ns += t->running_count * ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS));
     for (struct list *at = t->running.next; at != &t->running;) {
         struct turn *turn = container_of(at, struct turn, running);
 
         at = at->next;
         t->report(turn, &r);
         count_delivered(t, turn, &r);
-        t->load_bytes_s -= load_of(turn);
+        if (uses_line(turn, &r))
+            t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS));
+        discharge(t, turn);
         turn->horizon_ns = horizon_of(t, &r);
-        t->load_bytes_s += load_of(turn);
+        turn->is_paused = has_stopped(turn, &r);
+        charge(t, turn);
         horizon_ns = ns_max(horizon_ns, turn->horizon_ns);
-        if (r.is_done || has_stopped(turn, &r) || is_late(turn, now_ns))
+        if (!r.is_done && !turn->is_paused && is_late(turn, now_ns))
+            t->late_ns = now_ns;
+        if (r.is_done || is_late(turn, now_ns))
             end_turn(t, turn);
     }
     if (now_ns - t->looked_ns > ms_to_ns(FORGET_MS))
@@ -229,13 +262,14 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
         bytes += turn->bytes < r.in_flight_bytes ? turn->bytes : r.in_flight_bytes;
     turns_leave(t, turn);
     turn->bytes = bytes;
+    turn->is_paused = false;
     turn->horizon_ns = horizon_of(t, &r);
     turn->began_idle = r.in_flight_bytes == 0;
     turn->began_ns = turn->moved_ns = r.at_ns;
     turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
     list_append(&t->running, &turn->running);
     t->running_count++;
-    t->load_bytes_s += load_of(turn);
+    charge(t, turn);
 }
 
 void turns_withdraw(struct turns *t, struct turn *turn)
@@ -259,7 +293,7 @@ int64_t turns_wake_at_ns(const struct turns *t)
 
 void turns_check(const struct turns *t)
 {
-    uint32_t waiting_count = 0, running_count = 0;
+    uint32_t waiting_count = 0, running_count = 0, active_count = 0;
     uint64_t load_bytes_s = 0;
 
     for (const struct list *at = t->waiting.next; at != &t->waiting; at = at->next)
@@ -269,8 +303,9 @@ void turns_check(const struct turns *t)
 
         CHECK(!is_late(turn, t->looked_ns)); /* TU3 */
         running_count++;
+        active_count += !turn->is_paused;
         load_bytes_s += load_of(turn);
     }
     CHECK(waiting_count == t->waiting_count && running_count == t->running_count &&
-          load_bytes_s == t->load_bytes_s); /* TU1 */
+          active_count == t->active_count && load_bytes_s == t->load_bytes_s); /* TU1 */
 }

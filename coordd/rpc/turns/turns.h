@@ -11,16 +11,18 @@
  * Its load is its size divided by its horizon. A turn begins while one of two limits has room:
  *
  *   rate    The loads add up to less than the highest rate at which clients have lately
- *           acknowledged bytes, as in BBR (Cardwell et al., ACM Queue 14(5), 2016). The first
+ *           acknowledged bytes, as in the congestion control BBR. The first
  *           packets of a few turns already show a fast line, so distant clients hardly wait.
  *   count   Few turns run. The count doubles for as long as that slows no turn down, which
  *           serves a fleet whose clients are slower than the server's line.
  *
- * A turn ends when its client has acknowledged it, has stopped reading, or has had TURN_LATE_MS
- * more than its horizon. The transfer goes on after that, but no longer keeps others waiting.
+ * A turn is paused while its client reads nothing, and then counts against neither limit. It counts
+ * again if the client goes on, so transfers do not pile up in a fleet that is short of CPU time.
+ * A turn ends when it is acknowledged, or has had TURN_LATE_MS more than its horizon. The transfer
+ * goes on after that, but no longer keeps others waiting.
  *
  * Invariants:
- * TU1  `load_bytes_s` and the two counts are the sums over the turns that run and that wait.
+ * TU1  `load_bytes_s` and the counts are the sums over the turns that run and that wait.
  * TU2  A turn begins only while a limit has room, and every second one goes to the oldest waiter.
  * TU3  After a look, no turn runs that is older than its horizon plus TURN_LATE_MS.
  *
@@ -36,10 +38,10 @@ enum {
     TURN_HORIZON_MS = 125,
     TURN_ROUND_TRIPS = 7,         /* of a horizon: slow start and HTTP/2's window, for 256 KiB */
     TURN_ROUND_TRIP_MS_MAX = 500, /* a longer one counts as this */
-    /* A turn ends after its horizon and one of these times. */
-    TURN_STOPPED_MS = 125, /* without progress, while nothing is in flight */
-    TURN_GONE_MS = 375,    /* without any acknowledgement */
-    TURN_LATE_MS = 2000,   /* in any case */
+    /* These times come on top of the horizon. */
+    TURN_STOPPED_MS = 125, /* a pause: no progress, while nothing is in flight */
+    TURN_GONE_MS = 375,    /* a pause: not one acknowledgement */
+    TURN_LATE_MS = 2000,   /* the end */
     TURNS_COUNT_MIN = 2,
 };
 
@@ -58,6 +60,7 @@ struct turn {
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
     int64_t horizon_ns, began_ns, moved_ns;
+    bool is_paused;
     bool began_idle; /* so the first acknowledgement is for its own bytes */
 };
 
@@ -74,6 +77,7 @@ struct turns {
     turn_reporter *report;
     struct list waiting, running; /* borrowed until turns_leave */
     uint32_t waiting_count, running_count;
+    uint32_t active_count; /* of the running turns, those that are not paused */
     uint64_t load_bytes_s;
     bool serves_newest; /* at the next turn */
     int64_t looked_ns;
@@ -83,8 +87,10 @@ struct turns {
     uint64_t peak_bytes_s[2];  /* the best sample of this period, and of the one before */
 
     struct turns_tally period; /* more than a horizon, for the limit on the count */
-    int64_t turns_ns;          /* the time of all turns in this period, added up */
+    int64_t turns_ns;          /* how long turns used the line in this period, in all */
     bool was_full;             /* a stream had to wait in this period */
+    uint64_t last_bytes_s;     /* the throughput of the period before */
+    int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     uint32_t count_max;
     uint64_t best_bytes_s, each_bytes_s; /* the best period of all turns together, and of each */
 };
