@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 /* The holders begin within a third of the lease, so that their KeepAlives are spread evenly. */
-enum { START_US = 4000000, CALL_MS = 30000, POLL_US = 200000, LOOK_US = 10000 };
+enum { START_US = 4000000, CALL_MS = 30000, POLL_US = 200000, LOOK_US = 50000 };
 
 struct holder {
     coord_session *session;

@@ -13,6 +13,7 @@ enum {
     START_MS = 4000,            /* the sessions open within a third of their lease */
     HTTP2_WINDOW_BYTES = 65535, /* what a stopped client still takes */
     NEEDS_MS_MAX = 8000,
+    STEADY_BYTES_MS = 25 * BYTES_MS_PER_MBIT, /* half of the rate that the turns assume at first */
 };
 
 enum scene { THIN_LINE, FAST_LINE, THIN_CLIENTS };
@@ -60,6 +61,9 @@ static int64_t allowed_ms(const struct line_plan *p)
         ms += 1000;
     if (p->own_bytes_ms > 0) /* the count of turns doubles up to eight times */
         ms += 8 * (horizon_ms + TURN_HORIZON_MS) + 3 * bytes / p->own_bytes_ms + 2000;
+    /* Turns that last just their horizon keep the limit on the rate where it is. */
+    if (p->own_bytes_ms > 0 && p->value_bytes / p->own_bytes_ms < 2 * horizon_ms)
+        ms += bytes * p->clients_count / STEADY_BYTES_MS;
     /* At least two turns run at a time. */
     ms += (p->stopped_count + 1) / 2 * (horizon_ms + TURN_STOPPED_MS + 3 * p->round_trip_ms);
     ms += (p->gone_count + 1) / 2 * (horizon_ms + TURN_GONE_MS);
