@@ -84,6 +84,11 @@ static void fan_out(uint32_t clients, bool with_value)
     int poller = epoll_create1(EPOLL_CLOEXEC);
     links_open(clients + 1);
     node_make(conns, watched);
+    for (uint32_t i = 0; i < clients && i < servers_count(); i++) { /* a follower may lack it yet */
+        ask_sync(&conns[i], watched);
+        link_flush(i);
+        (void)conn_reply(&conns[i], 0);
+    }
     for (uint32_t i = 0; i <= clients; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.u32 = i};
         if (epoll_ctl(poller, EPOLL_CTL_ADD, conns[i].fd, &event) != 0)
