@@ -113,7 +113,11 @@ static int issue(struct job *j, const char *name, uint64_t days)
     snprintf(text, sizeof text, "%s/cert.pem", folder);
     if (!cert_read(text, NULL, &info, j->store.why))
         return complain(EXIT_REFUSED, "%s", j->store.why);
-    if (info.member != 0)
+    snprintf(text, sizeof text, "%s/key.pem", folder);
+    if (info.member != 0 && access(text, F_OK) != 0) /* the member has made its own key */
+        snprintf(text, sizeof text, "send the certificates to member %" PRIu32 ", and no key",
+                 info.member);
+    else if (info.member != 0)
         snprintf(text, sizeof text, "copy to %s of member %" PRIu32, folder_on_servers(j),
                  info.member);
     else if (cert_has_own_key(folder))
@@ -183,7 +187,7 @@ static int sign(struct job *j)
     if (code != EXIT_DONE || missing_count == 0)
         return code == EXIT_DONE ? pin_members(j) : code;
     return complain(EXIT_DONE,
-                    "sign %" PRIu32 " more before you copy a folder; the last one adds members.pem",
+                    "sign %" PRIu32 " more before you send a file; the last one adds members.pem",
                     missing_count);
 }
 
