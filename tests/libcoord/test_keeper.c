@@ -204,10 +204,29 @@ static void end_outage_at_loss(void *context, coord_error error, const char *det
     cell_signal_all(&cell, SIGCONT);
 }
 
+static void *end_outage_soon(void *unused)
+{
+    sleep_ms(400); /* about as long as a change of leader takes */
+    cell_signal_all(&cell, SIGCONT);
+    return unused;
+}
+
+static pthread_t ender;
+
+/* The cell answers again soon after the call has failed. */
+static coord_error write_briefly_in_short_outage(coord_lock *lock)
+{
+    coord_error e = write_briefly_in_outage(lock);
+    CU_ASSERT_FATAL(pthread_create(&ender, NULL, end_outage_soon, NULL) == 0);
+    return e;
+}
+
 static void test_keeper__a_failure_by_an_outage_or_a_killed_session_is_a_loss(void)
 {
     OK(lead_after(write_in_outage, LONG_TTL_MS));
     OK(lead_after(read_in_outage, LONG_TTL_MS));
+    OK(lead_after(write_briefly_in_short_outage, LONG_TTL_MS));
+    CU_ASSERT(pthread_join(ender, NULL) == 0);
     OK(lead_after(write_when_killed, SHORT_TTL_MS));
     OK(future_wait(&f, COORD_OK));
 

@@ -49,14 +49,18 @@ static const char *detail_of(const struct client_effect *e)
     return err_text(e->status);
 }
 
-/* A wait for a lock goes on across a change of leader, so only its end counts. */
+/* A wait for a lock goes on across a change of leader, so only its end counts. Any other call is
+ * answered sooner than STALLED_MS, unless the cell's disks or its line hold it up. */
 static void note_unanswered(struct coord_session *s, const struct call *c)
 {
-    int64_t now = now_ns();
-    bool had_outage = client_session_had_outage(s->pure, c->queues ? now : c->began_ns, now);
+    enum { STALLED_MS = 3000 }; /* a write waits at most 2 s for other clients' caches */
+    int64_t now = now_ns(), since_ns = c->queues ? now : c->began_ns;
+    bool had_outage =
+        now - since_ns > ms_to_ns(STALLED_MS) || client_session_had_outage(s->pure, since_ns, now);
     s->unanswered_ns = now;
     s->unanswered = call_is_cancelled(c) ? UNANSWERED_CANCELLED
                     : had_outage         ? UNANSWERED_IN_OUTAGE
+                    : c->queues          ? UNANSWERED_NONE
                                          : UNANSWERED_TOO_SLOW;
 }
 

@@ -8,7 +8,10 @@
 
 #include "libcoord/src/keeper/keeper.h"
 
-enum { SILENT_MS = 450 }; /* as long as a waiting call takes to notice a silent server */
+/* A cell that answers does so within SILENT_MS and two round trips. After an unanswered call it
+ * gets less time than a change of leader takes, so that a new leader's answer cannot hide the
+ * outage. */
+enum { SILENT_MS = 450, SILENT_AGAIN_MS = 100 };
 
 /* Returns why the session's last unanswered call ended, if it did so during the term. */
 static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
@@ -21,7 +24,7 @@ static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
 
 /* Asks for a quorum, because a leader without one still answers other reads for a moment. A refusal
  * is an answer too. The thread's error detail is kept. */
-static bool cell_answers(const coord_lock *lock)
+static bool cell_answers(const coord_lock *lock, int64_t within_ms)
 {
     coord_session *s = coord_lock_session(lock);
     coord_read_options quorum = COORD_READ_OPTIONS_INIT;
@@ -29,7 +32,7 @@ static bool cell_answers(const coord_lock *lock)
     coord_stat stat;
     char detail[DETAIL_BYTES];
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
-    int64_t patience_ms = SILENT_MS + 2 * (int64_t)s->client->round_trip_ms;
+    int64_t patience_ms = within_ms + 2 * (int64_t)s->client->round_trip_ms;
     coord_error e = coord_stat_get_with(s, lock->node->path, &quorum, patience_ms, &stat, NULL);
     detail_set("%s", detail);
     return e != COORD_ERR_TIMEOUT && e != COORD_ERR_CANCELLED && e != COORD_ERR_EXPIRED;
@@ -51,6 +54,8 @@ bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int
         return true;
     if (e != COORD_ERR_TIMEOUT && e != COORD_ERR_MAYBE_APPLIED && e != COORD_ERR_UNAVAILABLE)
         return false;
-    return last_unanswered(coord_lock_session(lock), term_began_ns) == UNANSWERED_IN_OUTAGE ||
-           !cell_answers(lock);
+    enum unanswered why = last_unanswered(coord_lock_session(lock), term_began_ns);
+    if (why == UNANSWERED_IN_OUTAGE)
+        return true;
+    return !cell_answers(lock, why == UNANSWERED_TOO_SLOW ? SILENT_AGAIN_MS : SILENT_MS);
 }
