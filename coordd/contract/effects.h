@@ -23,7 +23,7 @@ enum effect_kind {
     EFFECT_PERSIST_FLOOR,   /* .last_slot: no slot up to it is needed any more, and entries follow
                                behind it even if the log ended before it; rises only */
     EFFECT_SEND_PEER,       /* .peer, .bytes */
-    EFFECT_SEND_STREAM,     /* .stream, .bytes */
+    EFFECT_SEND_STREAM,     /* .stream, .bytes; .is_urgent: the stream must not wait for its turn */
     EFFECT_CLOSE_STREAM,    /* .stream, .status, .text: end it once what was sent is out */
     EFFECT_READ_LOG,        /* .token, .first_slot, .last_slot, .bytes_max */
     /* A checkpoint is one transaction from BEGIN to COMMIT, on a thread of its own;
@@ -89,7 +89,7 @@ struct effect {
     uint64_t first_slot, last_slot; /* inclusive */
     uint64_t bytes_max;             /* stop behind the entry that reaches it; at least one */
     uint64_t number;
-    bool whole;
+    bool whole, is_urgent;
     struct log_entry entry;
     struct blob *bytes; /* owned: a reference; the same blob may go to several peers */
     char text[160];

@@ -119,6 +119,8 @@ static void execute(struct driver *d, const struct effect *e)
         break;
     case EFFECT_SEND_STREAM:
         rpc_send_stream(d->rpc, e->stream, e->bytes);
+        if (e->is_urgent)
+            rpc_hurry_stream(d->rpc, e->stream);
         break;
     case EFFECT_CLOSE_STREAM:
         rpc_close_stream(d->rpc, e->stream, e->status, e->text);

@@ -97,6 +97,8 @@ void rpc_free(struct rpc *rpc, const char *text);
 /* It may keep a reference to the bytes, which must not change. A stream that is unknown or ending
  * is ignored. The answer to an Execute ends its stream. */
 void rpc_send_stream(struct rpc *rpc, uint64_t stream, const struct blob *bytes);
+/* Sends all messages of the stream that wait for their turn, in their order. */
+void rpc_hurry_stream(struct rpc *rpc, uint64_t stream);
 /* What was queued leaves first, except for messages that wait in a crowd for their turn.
  * STREAM_CLOSED follows as an event. */
 void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status,

@@ -84,12 +84,18 @@ void stream_turns_written(struct stream_turns *t)
         turns_wait(&t->rpc->port->turns, &t->turn);
 }
 
+void stream_turns_skip(struct stream_turns *t, struct buffer *queue)
+{
+    (void)take(t, SIZE_MAX, queue);
+    turns_withdraw(&t->rpc->port->turns, &t->turn);
+}
+
 /* A leader that steps down ends all its streams, and must not flood the line with their messages.
  * To a client, dropping them is a connection that broke a little earlier. */
 void stream_turns_finish(struct stream_turns *t, struct buffer *queue)
 {
     if (t->rpc->port->turns.waiting_count <= TURNS_COUNT_MIN)
-        (void)take(t, SIZE_MAX, queue);
+        stream_turns_skip(t, queue);
     drop_waiting(t);
 }
 

@@ -31,6 +31,8 @@ bool stream_turns_keep(struct stream_turns *t, const struct blob *message);
 void stream_turns_begin(struct stream_turns *t, struct buffer *queue);
 /* Call it when gRPC has written all that the stream's turn had added to its queue. */
 void stream_turns_written(struct stream_turns *t);
+/* Appends all waiting messages to *queue, without a turn. */
+void stream_turns_skip(struct stream_turns *t, struct buffer *queue);
 /* Empties the outbox of a stream that ends: into *queue, unless the line is crowded. */
 void stream_turns_finish(struct stream_turns *t, struct buffer *queue);
 

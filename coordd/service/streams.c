@@ -62,6 +62,7 @@ static void send_part(struct service *sv, const struct client_stream *s, size_t 
     struct effect *e = effects_add(sv->out, EFFECT_SEND_STREAM);
 
     e->stream = s->id;
+    e->is_urgent = s->has_revocation; /* the lease is not renewed until the client has it */
     e->bytes = blob_copy(slice_of(from == to ? NULL : s->out.data + from, to - from));
 }
 
@@ -77,6 +78,7 @@ static void send_out(struct service *sv, struct client_stream *s)
     if (front > 0)
         send_part(sv, s, 0, front);
     send_part(sv, s, front, s->out.length);
+    s->has_revocation = false;
     s->begun_bytes = 0;
     buffer_release(&s->out); /* an idle stream holds no memory */
     list_remove(&s->dirty);
@@ -558,5 +560,6 @@ void streams_revoked(struct service *sv, struct client_stream *s)
 
         budget_spend(&sv->budget, WORK_ITEM);
         streams_event(sv, s, &event);
+        s->has_revocation = true;
     }
 }

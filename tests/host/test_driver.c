@@ -86,6 +86,13 @@ void rpc_send_stream(struct rpc *rpc, uint64_t stream, const struct blob *bytes)
     tell("stream");
 }
 
+void rpc_hurry_stream(struct rpc *rpc, uint64_t stream)
+{
+    (void)rpc;
+    (void)stream;
+    tell("hurry");
+}
+
 void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status, const char *text)
 {
     (void)rpc;

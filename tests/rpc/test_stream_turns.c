@@ -93,11 +93,24 @@ static void test_stream_turns__a_stream_that_ends_in_a_crowd_drops_what_waits(vo
     close_all();
 }
 
+static void test_stream_turns__an_urgent_stream_waits_for_no_turn(void)
+{
+    crowd_the_line();
+    send_filled(reader_stream, 'c', 1);
+    rpc_hurry_stream(server.rpc, reader_stream);
+    CU_ASSERT_EQUAL(rpc_counters(server.rpc).waiting_bytes, STOPPED * STOPPED_BYTES);
+    CU_ASSERT_TRUE_FATAL(bench_until(&bench, has_all, &(size_t){LARGE_BYTES + 2}));
+    CU_ASSERT_EQUAL_FATAL(reader.received.length, LARGE_BYTES + 2);
+    CU_ASSERT_EQUAL(memcmp(reader.received.data + LARGE_BYTES, "bc", 2), 0);
+    close_all();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_stream_turns__a_waiting_stream_shows_life_and_keeps_its_order),
         TEST(test_stream_turns__a_stream_that_ends_in_a_crowd_drops_what_waits),
+        TEST(test_stream_turns__an_urgent_stream_waits_for_no_turn),
     };
 
     return run_suite("stream_turns", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -142,6 +142,41 @@ static void test_turns__late_turns_show_that_bursts_have_feigned_a_fast_line(voi
     CU_ASSERT(turns.running_count <= 8);
 }
 
+/* Returns how many turns have begun. */
+static int serve_ms(int ms)
+{
+    int count = 0;
+
+    for (int i = 0; i < ms; i++) {
+        now_ns += NS_PER_MS;
+        for (struct turn *next; (next = turns_next(&turns, now_ns)) != NULL; count++)
+            turns_begin(&turns, next, BYTES);
+        turns_check(&turns);
+    }
+    return count;
+}
+
+static void test_turns__slow_clients_leave_one_turn_to_a_prompt_one(void)
+{
+    struct turn *near = &streams[0];
+
+    begin(false);
+    acknowledge(FIRST_COUNT, PACKET_BYTES, PACKET_BYTES);
+    reports[0].is_done = true;
+    CU_ASSERT_EQUAL(serve_ms(1), 1); /* an untried one takes its place */
+    for (int i = 0; i < 50; i++) {
+        turns_wait(&turns, near);
+        CU_ASSERT_EQUAL(serve_ms(2), 1);
+        CU_ASSERT(list_empty(&near->waiting));
+    }
+    reports[0].is_done = false;
+    turns_wait(&turns, near);
+    CU_ASSERT_EQUAL(serve_ms(TURN_HORIZON_MS + 10), 1);
+    reports[0].is_done = true; /* but too late, so it waits like the others */
+    turns_wait(&turns, near);
+    CU_ASSERT_EQUAL(serve_ms(10), 0);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -153,6 +188,7 @@ int main(int argc, char **argv)
         TEST(test_turns__the_bytes_of_a_shared_connection_count_once),
         TEST(test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster),
         TEST(test_turns__late_turns_show_that_bursts_have_feigned_a_fast_line),
+        TEST(test_turns__slow_clients_leave_one_turn_to_a_prompt_one),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);

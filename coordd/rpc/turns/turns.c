@@ -32,14 +32,17 @@ void turns_init(struct turns *t, turn_reporter *report)
     forget_line(t, 0);
     list_init(&t->waiting);
     list_init(&t->running);
+    for (int rank = 0; rank < TURN_RANKS; rank++)
+        list_init(&t->waiting_by_rank[rank]);
 }
 
 void turn_init(struct turn *turn, uint64_t *counted_bytes)
 {
-    *turn = (struct turn){0};
+    *turn = (struct turn){.rank = TURN_UNTRIED};
     turn->counted_bytes = counted_bytes;
     list_init(&turn->waiting);
     list_init(&turn->running);
+    list_init(&turn->in_rank);
 }
 
 static uint64_t per_second(uint64_t bytes, int64_t ns)
@@ -134,12 +137,14 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
 static void charge(struct turns *t, const struct turn *turn)
 {
     t->active_count += !turn->is_paused;
+    t->active_by_rank[turn->running_rank] += !turn->is_paused;
     t->load_bytes_s += load_of(turn);
 }
 
 static void discharge(struct turns *t, const struct turn *turn)
 {
     t->active_count -= !turn->is_paused;
+    t->active_by_rank[turn->running_rank] -= !turn->is_paused;
     t->load_bytes_s -= load_of(turn);
 }
 
@@ -190,6 +195,15 @@ static bool uses_line(const struct turn *turn, const struct turn_report *r)
            (r->in_flight_bytes > 0 || turn->moved_ns == r->at_ns);
 }
 
+static void demote(struct turns *t, struct turn *turn)
+{
+    turn->rank = TURN_SLOW;
+    if (list_empty(&turn->waiting))
+        return;
+    list_remove(&turn->in_rank);
+    list_append(&t->waiting_by_rank[TURN_SLOW], &turn->in_rank);
+}
+
 static void look(struct turns *t, int64_t now_ns)
 {
     struct turn_report r = {.at_ns = now_ns};
@@ -201,6 +215,8 @@ static void look(struct turns *t, int64_t now_ns)
         at = at->next;
         t->report(turn, &r);
         count_delivered(t, turn, &r);
+        if (!r.is_done && now_ns - turn->began_ns > turn->horizon_ns)
+            demote(t, turn);
         if (uses_line(turn, &r))
             t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS));
         discharge(t, turn);
@@ -227,6 +243,7 @@ void turns_wait(struct turns *t, struct turn *turn)
     if (!list_empty(&turn->waiting))
         return;
     list_append(&t->waiting, &turn->waiting);
+    list_append(&t->waiting_by_rank[turn->rank], &turn->in_rank);
     t->waiting_count++;
 }
 
@@ -241,6 +258,16 @@ static struct turn *next_waiter(const struct turns *t)
                         waiting);
 }
 
+/* Returns the oldest waiter of the best rank, if that is better than those of all active turns. */
+static struct turn *outranking_waiter(const struct turns *t)
+{
+    for (int rank = 0; rank < TURN_RANKS && t->active_by_rank[rank] == 0; rank++) {
+        if (!list_empty(&t->waiting_by_rank[rank]))
+            return container_of(t->waiting_by_rank[rank].next, struct turn, in_rank);
+    }
+    return NULL;
+}
+
 struct turn *turns_next(struct turns *t, int64_t now_ns)
 {
     if (t->waiting_count == 0)
@@ -248,21 +275,25 @@ struct turn *turns_next(struct turns *t, int64_t now_ns)
     if (has_room(t) ? now_ns - t->looked_ns > ms_to_ns(FORGET_MS) / 4 : now_ns >= may_look_at_ns(t))
         look(t, now_ns);
     t->was_full |= !has_room(t);
-    return has_room(t) ? next_waiter(t) : NULL;
+    return has_room(t) ? next_waiter(t) : outranking_waiter(t);
 }
 
 void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
 {
     struct turn_report r;
 
-    CHECK(has_room(t) && t->waiting_count > 0 && turn == next_waiter(t)); /* TU2 */
-    t->serves_newest = !t->serves_newest;
+    CHECK(t->waiting_count > 0);
+    CHECK(turn == (has_room(t) ? next_waiter(t) : outranking_waiter(t))); /* TU2 */
+    if (has_room(t))
+        t->serves_newest = !t->serves_newest;
     t->report(turn, &r);
     if (!list_empty(&turn->running)) /* the rest of its last turn is still on the line */
         bytes += turn->bytes < r.in_flight_bytes ? turn->bytes : r.in_flight_bytes;
     turns_leave(t, turn);
     turn->bytes = bytes;
     turn->is_paused = false;
+    turn->running_rank = turn->rank;
+    turn->rank = TURN_PROMPT;
     turn->horizon_ns = horizon_of(t, &r);
     turn->began_idle = r.in_flight_bytes == 0;
     turn->began_ns = turn->moved_ns = r.at_ns;
@@ -276,6 +307,7 @@ void turns_withdraw(struct turns *t, struct turn *turn)
 {
     t->waiting_count -= !list_empty(&turn->waiting);
     list_remove(&turn->waiting);
+    list_remove(&turn->in_rank);
 }
 
 void turns_leave(struct turns *t, struct turn *turn)
@@ -288,7 +320,9 @@ int64_t turns_wake_at_ns(const struct turns *t)
 {
     if (t->waiting_count == 0)
         return NEVER_NS;
-    return has_room(t) ? t->looked_ns : ns_max(may_look_at_ns(t), t->looked_ns + ms_to_ns(LOOK_MS));
+    return has_room(t) || outranking_waiter(t) != NULL
+               ? t->looked_ns
+               : ns_max(may_look_at_ns(t), t->looked_ns + ms_to_ns(LOOK_MS));
 }
 
 void turns_check(const struct turns *t)

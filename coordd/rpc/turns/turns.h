@@ -16,6 +16,9 @@
  *   count   Few turns run. The count doubles for as long as that slows no turn down, which
  *           serves a fleet whose clients are slower than the server's line.
  *
+ * Slow clients look like a slow line, and would keep all turns. So each stream has a rank by its
+ * last turn, and a waiter needs no room if it outranks all active turns. That adds at most two.
+ *
  * A turn is paused while its client reads nothing, and then counts against neither limit. It counts
  * again if the client goes on, so transfers do not pile up in a fleet that is short of CPU time.
  * A turn ends when it is acknowledged, or has had TURN_LATE_MS more than its horizon. The transfer
@@ -23,7 +26,8 @@
  *
  * Invariants:
  * TU1  `load_bytes_s` and the counts are the sums over the turns that run and that wait.
- * TU2  A turn begins only while a limit has room, and every second one goes to the oldest waiter.
+ * TU2  A turn begins only while a limit has room or it outranks all active turns. Every second turn
+ *      of the first kind goes to the oldest waiter.
  * TU3  After a look, no turn runs that is older than its horizon plus TURN_LATE_MS.
  *
  * Pure. Design: docs/internals/decisions/0073-large-messages-take-turns.md. */
@@ -54,12 +58,17 @@ struct turn_report {
     bool is_done; /* the turn's last byte is acknowledged, or the connection has ended */
 };
 
+/* Whether a stream's last turn was seen to outlast its horizon. The best rank is first. */
+enum turn_rank { TURN_PROMPT, TURN_UNTRIED, TURN_SLOW, TURN_RANKS };
+
 /* One stream's part. A stream may wait for its next turn while its last one runs. */
 struct turn {
     struct list waiting, running; /* in those lists of struct turns, or alone */
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
     int64_t horizon_ns, began_ns, moved_ns;
+    struct list in_rank;               /* in turns.waiting_by_rank while it waits */
+    enum turn_rank rank, running_rank; /* for its next turn, and of the one that runs */
     bool is_paused;
     bool began_idle; /* so the first acknowledgement is for its own bytes */
 };
@@ -78,6 +87,8 @@ struct turns {
     struct list waiting, running; /* borrowed until turns_leave */
     uint32_t waiting_count, running_count;
     uint32_t active_count; /* of the running turns, those that are not paused */
+    struct list waiting_by_rank[TURN_RANKS];
+    uint32_t active_by_rank[TURN_RANKS];
     uint64_t load_bytes_s;
     bool serves_newest; /* at the next turn */
     int64_t looked_ns;

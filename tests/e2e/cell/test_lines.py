@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import pathlib
 import unittest
 
 from support import cell, lines, unshared
@@ -42,6 +43,17 @@ class Lines(unittest.TestCase):
         self.assertEqual((outcome.values, outcome.lapses, outcome.elections), (count, 0, 0))
         self.assertLess(outcome.times_the_bytes, 1.3)
         self.assertEqual(own.metric(leader, WAITING), 0)
+
+    def test_a_revocation_waits_for_no_turn(self):
+        own = self.start(1)
+        holders = self.enterContext(lines.Holders(own, 60))
+        holders.counts()
+        locks = [lock["path"] for lock in own.json("locks")["locks"]]
+        lines.shape("eth0", 2, own.places[0]["server"])  # the whole change needs a minute
+        own.ok("put", "/config", input="x" * lines.VALUE_BYTES)
+        own.ok("unlock", "--force", locks[len(locks) // 2])
+        # Its holder's turn would have come last, and its lease would have ended first.
+        self.assertNotIn("what=expired", pathlib.Path(own.servers[0].log).read_text())
 
     def test_forwarded_sessions_take_turns(self):
         own = self.start(3)
