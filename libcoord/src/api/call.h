@@ -177,6 +177,8 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
 /* Returns the cause (cause.h) of a server's refusal, or 0. No other function searches the message
  * of an answer. */
 unsigned answer_cause(const Coord__V1__Answer *a);
+/* Returns whether the session has lacked its server at some time after `since_ns`. */
+bool session_had_outage(struct coord_session *s, int64_t since_ns);
 /* Returns COORD_ERR_INTERNAL, with the detail that a successful answer lacks its data. */
 coord_error call_odd_answer(void);
 

@@ -49,6 +49,14 @@ static const char *detail_of(const struct client_effect *e)
     return err_text(e->status);
 }
 
+bool session_had_outage(struct coord_session *s, int64_t since_ns)
+{
+    pthread_mutex_lock(&s->mutex);
+    bool had_outage = client_session_had_outage(s->pure, since_ns, now_ns());
+    pthread_mutex_unlock(&s->mutex);
+    return had_outage;
+}
+
 /* A wait for a lock goes on across a change of leader, so only its end counts. Any other call is
  * answered sooner than STALLED_MS, unless the cell's disks or its line hold it up. */
 static void note_unanswered(struct coord_session *s, const struct call *c)

@@ -8,9 +8,8 @@
 
 #include "libcoord/src/keeper/keeper.h"
 
-/* A cell that answers does so within SILENT_MS and two round trips. After an unanswered call it
- * gets less time than a change of leader takes, so that a new leader's answer cannot hide the
- * outage. */
+/* A cell that answers does so within SILENT_MS and two round trips. It gets less time if it has
+ * just left a call unanswered. */
 enum { SILENT_MS = 450, SILENT_AGAIN_MS = 100 };
 
 /* Returns why the session's last unanswered call ended, if it did so during the term. */
@@ -57,5 +56,7 @@ bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int
     enum unanswered why = last_unanswered(coord_lock_session(lock), term_began_ns);
     if (why == UNANSWERED_IN_OUTAGE)
         return true;
-    return !cell_answers(lock, why == UNANSWERED_TOO_SLOW ? SILENT_AGAIN_MS : SILENT_MS);
+    int64_t asked_ns = now_ns();
+    return !cell_answers(lock, why == UNANSWERED_TOO_SLOW ? SILENT_AGAIN_MS : SILENT_MS) ||
+           session_had_outage(coord_lock_session(lock), asked_ns); /* a new leader has answered */
 }
