@@ -90,15 +90,6 @@ class Go(Page):
         shutil.rmtree(self.clone)
         self.assertIn("alone", clients.succeed("go", "run", ".", cwd=self.folder))
 
-    def test_the_readmes_lock_runs(self):
-        block, = (block for block in manual.blocks("../README.md") if block.language == "go")
-        self.follow("Install")
-        (self.folder / "main.go").write_text(
-            'package main\nimport ("context"; "coord.example/coord")\n'
-            'func work(_ context.Context, token uint64) error { println("worked", token); return nil }\n'
-            f"func main() {{\nctx := context.Background()\n{block.text}if err != nil {{ panic(err) }}\n}}\n")
-        self.assertIn("worked", clients.succeed("go", "run", ".", cwd=self.folder))
-
 
 class JavaScript(Page):
     PAGE = "use/javascript.md"

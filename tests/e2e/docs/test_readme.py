@@ -10,7 +10,7 @@ import threading
 import unittest
 
 from support import cell, gateways, manual
-from support.examples import build_example, read
+from support.examples import build_example, build_program, read
 
 
 class FirstCell(manual.Page):
@@ -36,6 +36,13 @@ class Readme(FirstCell):
 
     def test_the_first_screen(self):
         self.follow("Use it")
+        (self.folder / "main.c").write_text(self._real(self.documented("Use it", "c"), ""))
+        program = build_program(self.folder / "main.c", self.folder / "main", "-Wno-unused-parameter")
+        running = self.enterContext(cell.Running([program]))
+        self.assertEqual(running.line(), "the colour is ")
+        self._script("coordctl put /app/colour blue")
+        self.assertEqual(running.line(1), "the colour is blue")
+        cell.until(lambda: "ok" in self._script("coordctl get /app/state || true"), 30, "it leads and writes")
 
     def test_it_names_the_command_that_ci_runs(self):
         text = read("README.md")
