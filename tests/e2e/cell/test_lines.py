@@ -46,12 +46,10 @@ class Lines(unittest.TestCase):
 
     def test_a_revocation_waits_for_no_turn(self):
         own = self.start(1)
-        holders = self.enterContext(lines.Holders(own, 60))
-        holders.counts()
-        locks = [lock["path"] for lock in own.json("locks")["locks"]]
-        lines.shape("eth0", 2, own.places[0]["server"])  # the whole change needs a minute
+        self.enterContext(lines.Holders(own, 160)).counts()
+        lines.shape("eth0", 16, own.places[0]["server"])  # the whole change needs 20 s
         own.ok("put", "/config", input="x" * lines.VALUE_BYTES)
-        own.ok("unlock", "--force", locks[len(locks) // 2])
+        own.ok("unlock", "--force", "/job80")
         # Its holder's turn would have come last, and its lease would have ended first.
         self.assertNotIn("what=expired", pathlib.Path(own.servers[0].log).read_text())
 
