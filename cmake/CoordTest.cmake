@@ -23,7 +23,7 @@ function(coord_test name)
         # Assertions take longer to optimise than to run.
         set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS -Og)
     endif()
-    # In a session of its own, for a fair share of the processors: see tests/ctest/supervise.
+    # In a session of its own, for a fair share of the processors: see tests/runner/ctest/supervise.
     add_test(NAME ${folder}/${name} COMMAND setsid --wait $<TARGET_FILE:${target}>)
     set_tests_properties(${folder}/${name} PROPERTIES LABELS "unit;${folder}" TIMEOUT 300)
     # These cut the power or damage a file at every step. tests/run leaves them to the long tier.

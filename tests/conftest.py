@@ -83,7 +83,7 @@ class Program(pytest.File):
         names = [item.test for item in self.session.items if isinstance(item, Case) and item.program is self]
         seconds_max = "1800" if os.environ.get("COORD_TEST_FULL") == "1" else "600"
         with tempfile.NamedTemporaryFile() as report:
-            command = [str(ROOT / "tests/ctest/supervise"), seconds_max, str(self.path), *names]
+            command = [str(ROOT / "tests/runner/ctest/supervise"), seconds_max, str(self.path), *names]
             status = subprocess.call(command, cwd=ROOT, env={**os.environ, runner.REPORT: report.name})
             reported = json.loads(report.read() or "{}")
         if status != 0 and all(verdict != "failed" for verdict, _ in reported.values()):

@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - id: plan
-        run: tests/nightly plan "$SEED" >>"$GITHUB_OUTPUT"
+        run: tests/runner/nightly plan "$SEED" >>"$GITHUB_OUTPUT"
         env:
           SEED: ${{ inputs.seed }}
 
@@ -58,7 +58,7 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ matrix.stage }}-at-${{ github.sha }}
           restore-keys: ccache-${{ matrix.stage }}-at-
-      - run: tests/nightly run "$SEED" "$STAGE"
+      - run: tests/runner/nightly run "$SEED" "$STAGE"
         env:
           SEED: ${{ needs.plan.outputs.seed }}
           STAGE: ${{ matrix.stage }}

@@ -2,7 +2,7 @@
  *
  * A command has one line in COMMAND_TABLE, and is defined by COMMAND in its family's file under
  * commands/. A command of command.proto without a line is refused by command_check, and fails
- * tests/state/test_state_table.c. */
+ * tests/unit/state/test_state_table.c. */
 #ifndef COORD_STATE_COMMAND_TABLE_H
 #define COORD_STATE_COMMAND_TABLE_H
 

@@ -5,7 +5,7 @@
  * difference. That one removed, made or locked the node, or waits for its lock with a new
  * content, so it named the node itself. Who keeps copies has none of the node, then, and
  * gets none before that one is applied; and since what comes behind it names the node too,
- * if without `now`, none before this is. tests/state/test_state_write_set.c tries it. */
+ * if without `now`, none before this is. tests/unit/state/test_state_write_set.c tries it. */
 #include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
-#include "tests/history/format.h"
-#include "tests/history/judge.h"
+#include "tests/checkers/history/format.h"
+#include "tests/checkers/history/judge.h"
 #include "tests/sim/check_access.h"
 #include "tests/sim/check_keep.h"
 #include "tests/sim/paths.h"

@@ -1,4 +1,4 @@
-/* recorder.h - records what clients do and are told, as tests/history has it, and has it
+/* recorder.h - records what clients do and are told, as tests/checkers/history has it, and has it
  * judged there when the run is over: by what clients saw alone, unlike all other checks.
  *
  * Without recorder_begin (the simulator's own tests) nothing is recorded. */

@@ -85,7 +85,7 @@ def tests(root):
             if path.startswith("tests/sim/"):
                 names.update("sim." + name for name in
                              re.findall(r"^(?:static )?\w[\w *]*?\b(\w+)\(", text, re.M))
-        elif re.fullmatch(r"tests/(e2e/)?\w+/test_\w+\.py", path):
+        elif re.fullmatch(r"tests/(\w+/)?\w+/test_\w+\.py", path):
             module = path.rpartition("/")[2].removesuffix(".py")
             names.update(f"{module}.{name}" for name in
                          re.findall(r"^    def (test_\w+)\(", read(root, path), re.M))

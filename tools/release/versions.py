@@ -36,7 +36,7 @@ PLACES = (
     ("docs/use/java.md", r"<artifactId>coord-client</artifactId>\s*<version>", "number"),
     ("docs/use/scheduled-jobs.md", r"COPY --from=\S+:", "number"),
     ("docs/use/other-languages.md", r"image: \S+:", "number"),
-    ("tests/compat/differences.toml", rf'^file = "docs/\S+\.md"\nold = "{NUMBER}"\nnew = "', "number"),
+    ("tests/system/compat/differences.toml", rf'^file = "docs/\S+\.md"\nold = "{NUMBER}"\nnew = "', "number"),
 )
 PATTERNS = {"number": NUMBER, "whole": rf"{NUMBER}(?:-dev)?", "suffix": r"(?:-dev)?", "major": r"\d+", "minor": r"\d+", "patch": r"\d+"}
 

@@ -5,7 +5,7 @@
  *
  *   WAITS <-> CLAIMS -> VOTES -> WAITS
  *
- * Invariants (tests/seats/test_epochs.c; the reasons are in decision 68):
+ * Invariants (tests/unit/seats/test_epochs.c; the reasons are in decision 68):
  *   EP1  servers that reach each other never have leaders in two epochs.
  *   EP2  only an operator's epoch that has served ends a cell that has a leader.
  *   EP3  without further faults, one epoch comes to have a leader if any has a majority.

@@ -8,7 +8,7 @@
  * An incarnation that has been a member never reports EMPTY again, and a voter never LEARNER. So
  * what two passes show of the same incarnations was true at one moment between them.
  *
- * Invariants (tests/seats/test_model.c; the reasons are in decisions 43 and 65):
+ * Invariants (tests/unit/seats/test_model.c; the reasons are in decisions 43 and 65):
  *   ST1  a cell is founded only while no server has a vote or a state, and by one server.
  *   ST2  a member gives up only if its cell has lost its voters or was superseded (epoch.h).
  *   ST3  without further faults all seats come to vote, unless a survivor waits for an operator.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Five real servers of a Byzantine cell, beside a member that lies (tests/liar/README.md)."""
+"""Five real servers of a Byzantine cell, beside a member that lies (tests/system/liar/README.md)."""
 
 import json
 import pathlib

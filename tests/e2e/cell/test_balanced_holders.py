@@ -13,7 +13,7 @@ import unittest
 
 from support import balancers, cell, secure
 
-sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
+sys.path.append(os.path.join(cell.ROOT, "tests/system/torture"))
 from members import Members
 from network import Namespaces, NotPermitted
 

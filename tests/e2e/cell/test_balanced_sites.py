@@ -11,7 +11,7 @@ import unittest
 
 from support import balancers, cell
 
-sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
+sys.path.append(os.path.join(cell.ROOT, "tests/system/torture"))
 from members import Members
 from network import Namespaces, NotPermitted
 

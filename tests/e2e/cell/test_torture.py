@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tests/torture itself: a short run finds nothing wrong, does what it says, is judged, and
+"""tests/system/torture/run itself: a short run finds nothing wrong, does what it says, is judged, and
 leaves nothing behind, also if it is killed."""
 
 import glob
@@ -11,7 +11,7 @@ import unittest
 
 from support import cell
 
-TORTURE = os.path.join(cell.ROOT, "tests/torture")
+TORTURE = os.path.join(cell.ROOT, "tests/system/torture/run")
 SECONDS_MAX = 400
 
 

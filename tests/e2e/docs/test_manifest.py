@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Services of tools/container/coord.yaml are as docs/operate/kubernetes.md says. tests/kubernetes checks that the chart renders
+"""The Services of tools/container/coord.yaml are as docs/operate/kubernetes.md says. tests/system/kubernetes checks that the chart renders
 that file."""
 
 import pathlib

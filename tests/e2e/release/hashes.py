@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes tests/state/hashes/recorded.txt. This tree only makes the logs; the state machines of the releases apply them.
+"""Writes tests/unit/state/hashes/recorded.txt. This tree only makes the logs; the state machines of the releases apply them.
 Of the releases whose programs the tests run, all that know a level must agree on it.
 
     cmake --build --preset test --target state-log && tests/e2e/release/hashes.py"""
@@ -12,7 +12,7 @@ import tempfile
 sys.dont_write_bytecode = True
 from support import cell, release
 
-FOLDER = "tests/state/hashes"
+FOLDER = "tests/unit/state/hashes"
 RECORDED = pathlib.Path(cell.ROOT, FOLDER, "recorded.txt")
 SEEDS = range(1, 9)
 HEAD = """# The digests of the state hashes along random logs, as the released code computes them. test_state_hashes.c

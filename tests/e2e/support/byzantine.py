@@ -1,4 +1,4 @@
-"""A Byzantine cell of real servers, of which some may lie (tests/liar/README.md)."""
+"""A Byzantine cell of real servers, of which some may lie (tests/system/liar/README.md)."""
 
 import os
 import pathlib

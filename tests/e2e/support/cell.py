@@ -76,7 +76,7 @@ WRITER_S = 300  # it is ended long before
 SEED = int(os.environ.get("COORD_TEST_SEED", "1"))  # of every test that draws
 FULL = os.environ.get("COORD_TEST_FULL") == "1"  # set by `tests/run all`
 full_only = unittest.skipUnless(FULL, "runs in `tests/run all`, or with COORD_TEST_FULL=1")
-IS_REPLAYED = False  # tests/compat/prepare sets it in its copy, which tests a later release against this one's manual
+IS_REPLAYED = False  # tests/system/compat/prepare sets it in its copy, which tests a later release against this one's manual
 
 
 def not_replayed(test: Callable[..., None]) -> Callable[..., None]:

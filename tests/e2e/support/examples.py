@@ -25,7 +25,7 @@ def build_program(source, path, *flags):
 
 
 def build_sanitized(target: str, preset: str) -> str:
-    """Builds a program of tests/libcoord/CMakeLists.txt and the library with a sanitizer."""
+    """Builds a program of tests/unit/libcoord/CMakeLists.txt and the library with a sanitizer."""
     folder = f"{cell.ROOT}/build/keeper-{preset}"
     cell.run(["cmake", "--preset", preset, "-B", folder], 600, cwd=cell.ROOT, check=True)
     cell.run(["cmake", "--build", folder, "--target", target], 1800, check=True)

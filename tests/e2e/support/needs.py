@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tells what a test lacks on this machine, according to tests/needs.txt.
+"""Tells what a test lacks on this machine, according to tests/runner/needs.txt.
 
     tests/e2e/support/needs.py PROGRAM    prints why the whole program cannot run, or nothing
 
@@ -21,7 +21,9 @@ DOWNLOADS = "downloads"
 @functools.cache
 def rows() -> list[tuple[str, str, list[str]]]:
     """Returns each row's pattern of programs, its word in a test's name, and its needs."""
-    lines = [line.split() for line in (TESTS / "needs.txt").read_text("utf-8").splitlines() if line and line[0] != "#"]
+    lines = [
+        line.split() for line in (TESTS / "runner/needs.txt").read_text("utf-8").splitlines() if line and line[0] != "#"
+    ]
     return [(name.partition(":")[0], name.partition(":")[2], needs) for name, *needs in lines]
 
 

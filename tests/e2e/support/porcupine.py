@@ -1,10 +1,10 @@
-"""Builds the program of tests/porcupine."""
+"""Builds the program of tests/checkers/porcupine."""
 
 import pathlib
 
 from support import cell, registries
 
-SOURCES = pathlib.Path(cell.ROOT, "tests/porcupine")
+SOURCES = pathlib.Path(cell.ROOT, "tests/checkers/porcupine")
 
 
 def judge() -> str:

@@ -22,7 +22,7 @@ import unittest
 from collections.abc import Iterator
 
 E2E = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-# tests/mutants runs the tests in a copy that has no history.
+# tests/mutants/run runs the tests in a copy that has no history.
 ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirname(E2E))
 # By format or kind: where the members of a stored cell expect each other.
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),

@@ -48,7 +48,7 @@ class _Result(unittest.TextTestResult):
               f"{sum(os.times()[:4]) - self.began[1]:.1f} s CPU: {test.id()}", file=sys.stderr)
 
     def addSuccess(self, test: unittest.TestCase) -> None:
-        """Names the test as tests/promises.txt does: by the file that defines it."""
+        """Names the test as tests/runner/promises.txt does: by the file that defines it."""
         super().addSuccess(test)
         self.passed_ids.add(test.id())
         name = test.id().rpartition(".")[2]

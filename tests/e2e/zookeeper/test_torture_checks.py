@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The checks of `tests/torture --zookeeper` find what is wrong, and a short run passes them."""
+"""The checks of `tests/system/torture/run --zookeeper` find what is wrong, and a short run passes them."""
 
 import os
 import pathlib
@@ -10,7 +10,7 @@ import unittest
 from support import cell, relays
 
 sys.dont_write_bytecode = True
-sys.path.append(os.path.join(cell.ROOT, "tests/torture.d"))
+sys.path.append(os.path.join(cell.ROOT, "tests/system/torture"))
 from zookeeper_run import CLIENT, Trace
 
 
@@ -57,7 +57,7 @@ class Checks(unittest.TestCase):
 
     @cell.full_only
     def test_a_short_run_finds_nothing(self):
-        done = cell.run([os.path.join(cell.ROOT, "tests/torture"), "--minutes", "0.2", "--zookeeper",
+        done = cell.run([os.path.join(cell.ROOT, "tests/system/torture/run"), "--minutes", "0.2", "--zookeeper",
                          *["--loopback"] * (os.geteuid() != 0)], 150)
         self.assertEqual(done.returncode, 0, done.stdout[-4000:] + done.stderr)
         self.assertRegex(done.stdout, r"ZooKeeper hand-offs +[1-9]")

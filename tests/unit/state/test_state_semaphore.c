@@ -1,0 +1,215 @@
+/* test_state_semaphore.c - admission by the state machine. Session N uses the handle 1. */
+#include <stdio.h>
+#include <string.h>
+
+#include "coordd/state/semaphore.h"
+#include "tests/support/runner.h"
+#include "tests/unit/state/lab.h"
+
+enum { SESSIONS = 6 };
+
+static struct lab lab, *const l = &lab;
+
+#define TAKEN(call) CU_ASSERT_EQUAL_FATAL(call, ERR_OK)
+#define WAITS(call) CU_ASSERT_EQUAL_FATAL(call, LAB_WAITS)
+
+static void begin(void)
+{
+    lab_init(l);
+    for (uint64_t i = 1; i <= SESSIONS; i++)
+        CU_ASSERT_EQUAL(lab_open(l, i), i);
+}
+
+static int apply(uint64_t session, uint32_t limit)
+{
+    return lab_permit(l, session, 1, "/s", limit, true);
+}
+
+static int stop(uint64_t session)
+{
+    l->level = STATE_STOPS_LEVEL;
+    int status = lab_acquire(l, session, 1, "/s");
+    l->level = 0;
+    return status;
+}
+
+/* What the last command told the session's latest request. */
+static int told(uint64_t session)
+{
+    return lab_answered(l, session, l->seq[session]);
+}
+
+static void test_semaphore__a_release_admits_the_first_waiter_in_its_entry(void)
+{
+    begin();
+    TAKEN(apply(1, 2));
+    TAKEN(apply(2, 2));
+    CU_ASSERT_STRING_EQUAL(l->answer->granted->path, "/s/permit-2-of-2");
+    for (uint64_t i = 3; i <= 5; i++)
+        WAITS(apply(i, 2));
+    CU_ASSERT_EQUAL(lab_permit(l, 6, 1, "/s", 2, false), ERR_LOCK_HELD);
+    TAKEN(lab_cancel(l, 3, l->seq[3]));
+    TAKEN(lab_release_lock(l, 2, 1, "/s/permit-2-of-2"));
+    TAKEN(told(4));
+    WAITS(told(5));
+    TAKEN(lab_cancel(l, 4, l->seq[4])); /* it gave up too late */
+    TAKEN(told(5));
+    lab_release(l);
+}
+
+static void test_semaphore__a_stop_overtakes_the_waiters_and_holds_them_back(void)
+{
+    begin();
+    TAKEN(apply(1, 2));
+    TAKEN(apply(2, 2));
+    for (uint64_t i = 3; i <= 5; i++)
+        WAITS(apply(i, 2));
+    TAKEN(stop(6));
+    struct state *loaded = lab_reload(l->state);
+    state_free(l->state);
+    l->state = loaded;
+    TAKEN(lab_end(l, 1));
+    WAITS(told(3));
+    CU_ASSERT_EQUAL(lab_permit(l, 2, 2, "/s", 2, false), ERR_LOCK_HELD);
+    TAKEN(lab_end(l, 2));
+    TAKEN(lab_release_lock(l, 6, 1, "/s"));
+    TAKEN(told(3));
+    TAKEN(told(4));
+    WAITS(told(5));
+    lab_release(l);
+}
+
+static void test_semaphore__an_older_client_keeps_its_turn_and_its_permit_counts(void)
+{
+    begin();
+    TAKEN(apply(1, 1));
+    WAITS(apply(2, 1));
+    WAITS(lab_acquire(l, 3, 1, "/s"));
+    WAITS(apply(4, 1));
+    TAKEN(lab_end(l, 1));
+    TAKEN(told(2));
+    TAKEN(told(3));
+    TAKEN(lab_end(l, 2));
+    CU_ASSERT_EQUAL(lab_permit(l, 5, 1, "/s", 1, false), ERR_UNSUPPORTED);
+    TAKEN(lab_try(l, 3, 2, "/s/permit-1-of-1"));
+    TAKEN(lab_release_lock(l, 3, 1, "/s"));
+    WAITS(told(4));
+    TAKEN(lab_end(l, 3));
+    TAKEN(told(4));
+    lab_release(l);
+}
+
+static void test_semaphore__a_stop_behind_an_older_client_already_holds_the_others_back(void)
+{
+    begin();
+    TAKEN(apply(1, 1));
+    WAITS(apply(2, 1));
+    WAITS(lab_acquire(l, 3, 1, "/s"));
+    WAITS(stop(4));
+    TAKEN(lab_end(l, 1));
+    WAITS(told(2));
+    TAKEN(lab_end(l, 3));
+    TAKEN(told(4));
+    WAITS(told(2));
+    lab_release(l);
+}
+
+static void test_semaphore__a_stop_of_level_6_lets_no_older_client_jump_the_queue(void)
+{
+    begin();
+    TAKEN(apply(1, 1));
+    WAITS(apply(2, 1));
+    WAITS(lab_acquire(l, 3, 1, "/s"));
+    WAITS(apply(4, 1));
+    l->level = STATE_OVERTAKES_LEVEL;
+    TAKEN(lab_try(l, 5, 1, "/s"));
+    WAITS(lab_acquire(l, 6, 1, "/s"));
+    struct state *loaded = lab_reload(l->state);
+    state_free(l->state);
+    l->state = loaded;
+    TAKEN(lab_end(l, 5));
+    TAKEN(told(6));
+    TAKEN(lab_end(l, 6));
+    WAITS(told(3));
+    TAKEN(lab_end(l, 1));
+    TAKEN(told(2));
+    TAKEN(told(3));
+    TAKEN(lab_end(l, 2));
+    WAITS(told(4));
+    lab_release(l);
+}
+
+static void test_semaphore__a_waiter_is_refused_for_another_limit_or_a_quota_at_its_turn(void)
+{
+    begin();
+    TAKEN(lab_create(l, 0, "/s", ""));
+    TAKEN(lab_set_quota(l, "/s", QUOTA_NODES, 2));
+    TAKEN(stop(1));
+    WAITS(apply(2, 2));
+    WAITS(apply(3, 3));
+    WAITS(apply(4, 2));
+    TAKEN(lab_end(l, 1));
+    TAKEN(told(2));
+    CU_ASSERT_EQUAL(told(3), ERR_INVALID);
+    CU_ASSERT_EQUAL(told(4), ERR_QUOTA);
+    lab_release(l);
+}
+
+static void test_semaphore__a_transient_one_leaves_no_node(void)
+{
+    begin();
+    l->transient = true;
+    TAKEN(apply(1, 1));
+    WAITS(apply(2, 1));
+    TAKEN(lab_end(l, 1));
+    TAKEN(lab_end(l, 2));
+    CU_ASSERT_EQUAL(state_nodes_count(l->state), 1);
+    lab_release(l);
+}
+
+static void test_semaphore__bad_requests_are_refused_and_create_nothing(void)
+{
+    begin();
+    char path[LIMIT_PATH_BYTES] = "";
+    for (size_t i = 0; i + 1 < sizeof path; i++)
+        path[i] = i % 100 == 0 ? '/' : 'x';
+    CU_ASSERT_EQUAL(lab_permit(l, 1, 1, path, 1, true), ERR_TOO_LARGE);
+    CU_ASSERT_EQUAL(apply(1, 1001), ERR_INVALID);
+    TAKEN(lab_allow(l, "/s", ACL_LOCK));
+    TAKEN(lab_allow(l, "/s/permit-2-of-2", ACL_READ));
+    l->principal = "alice";
+    CU_ASSERT_EQUAL(apply(1, 2), ERR_PERMISSION);
+    CU_ASSERT_EQUAL(state_nodes_count(l->state), 1);
+    TAKEN(apply(1, 3));
+    lab_release(l);
+}
+
+static void test_semaphore__the_search_for_a_permit_is_bounded(void)
+{
+    begin();
+    l->transient = l->unchecked = true;
+    for (uint32_t i = 0; i < SEMAPHORE_LOOKS_MAX; i++) {
+        char path[32];
+        (void)snprintf(path, sizeof path, "/s/permit-0%u-of-2", i);
+        TAKEN(lab_acquire(l, 1 + i % SESSIONS, 2 + i, path));
+    }
+    TAKEN(apply(1, 2));
+    CU_ASSERT_EQUAL(apply(2, 2), ERR_QUOTA);
+    lab_release(l);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct test_case cases[] = {
+        TEST(test_semaphore__a_release_admits_the_first_waiter_in_its_entry),
+        TEST(test_semaphore__a_stop_overtakes_the_waiters_and_holds_them_back),
+        TEST(test_semaphore__an_older_client_keeps_its_turn_and_its_permit_counts),
+        TEST(test_semaphore__a_stop_behind_an_older_client_already_holds_the_others_back),
+        TEST(test_semaphore__a_stop_of_level_6_lets_no_older_client_jump_the_queue),
+        TEST(test_semaphore__a_waiter_is_refused_for_another_limit_or_a_quota_at_its_turn),
+        TEST(test_semaphore__a_transient_one_leaves_no_node),
+        TEST(test_semaphore__bad_requests_are_refused_and_create_nothing),
+        TEST(test_semaphore__the_search_for_a_permit_is_bounded),
+    };
+    return run_suite("state_semaphore", cases, sizeof cases / sizeof cases[0], argc, argv);
+}
