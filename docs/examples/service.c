@@ -107,7 +107,7 @@ static coord_error serve(const char *own_path, const char *address)
 static void on_signal(int number)
 {
     (void)number;
-    coord_keeper_stop(keeper);
+    coord_keeper_stop(keeper); /* NOLINT(bugprone-signal-handler): it is made for handlers */
 }
 
 int main(int argc, char **argv)
