@@ -2,6 +2,7 @@
  * outboxes, as coordd/rpc/stream_turns.c does. */
 #include <inttypes.h>
 
+#include "coordd/contract/event.h"
 #include "libcoord/base/check.h"
 #include "tests/sim/lines/world.h"
 
@@ -109,8 +110,9 @@ void line_leader_change(struct line_world *w, uint32_t number)
         send_item(&w->subscribers[i], &item);
     }
     w->tallies[LINE_TALLY_SHARED_VALUES] += w->outboxes.values.count;
+    /* A value that happens to begin like a message leaves a small part of itself unshared. */
     uint64_t most = OUTBOXES_UNSHARED_BYTES + (number + 1) * (uint64_t)w->value.length +
-                    (uint64_t)w->plan.clients_count * KIB;
+                    (uint64_t)w->plan.clients_count * (KIB + STREAM_LARGE_BYTES);
 
     if (w->outboxes.stored_bytes > most)
         journal_fail(&w->journal, VERDICT_SAFETY, "the outboxes store %" PRIu64 " bytes (OB3)",
