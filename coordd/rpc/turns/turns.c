@@ -65,12 +65,17 @@ static int64_t horizon_of(const struct turns *t, const struct turn_report *r)
            TURN_ROUND_TRIPS * ns_min(trip_ns, ms_to_ns(TURN_ROUND_TRIP_MS_MAX));
 }
 
+static bool has_been_late(const struct turns *t)
+{
+    return t->late_ns != 0 && t->looked_ns - t->late_ns < ms_to_ns(TURN_LATE_MS);
+}
+
 /* Bursts of acknowledgements can feign a fast line. Turns are then late, and would pile up, because
  * each makes room for another. So after a late turn, the throughput of a whole period counts too.
  */
 static bool has_room(const struct turns *t)
 {
-    bool was_late = t->late_ns != 0 && t->looked_ns - t->late_ns < ms_to_ns(TURN_LATE_MS);
+    bool was_late = has_been_late(t);
 
     if (t->active_count < t->count_max)
         return true;
@@ -82,7 +87,8 @@ static bool has_room(const struct turns *t)
 /* ---- measuring the line ---- */
 
 /* The line is full if turns slow each other down. Otherwise more of them are worth a try, if the
- * count has kept streams waiting, or if the limit on the rate has let the throughput fall. */
+ * count has kept streams waiting, or if the limit on the rate has let the throughput fall. After
+ * a late turn it only seems to fall, because that transfer goes on without being counted. */
 static void adapt_count(struct turns *t, int64_t period_ns)
 {
     uint64_t bytes_s = per_second(t->period.bytes, period_ns);
@@ -96,7 +102,7 @@ static void adapt_count(struct turns *t, int64_t period_ns)
         t->best_bytes_s = bytes_s;
     if (each_bytes_s < t->each_bytes_s * 3 / 4)
         t->count_max /= 2;
-    else if (has_limited || bytes_s < t->best_bytes_s * 2 / 3)
+    else if (has_limited || (bytes_s < t->best_bytes_s * 2 / 3 && !has_been_late(t)))
         t->count_max = 2 * mean_count;
     if (t->count_max < TURNS_COUNT_MIN)
         t->count_max = TURNS_COUNT_MIN;
