@@ -23,13 +23,7 @@ SHORT_PROGRAMS = {"cron", "fence_sqlite", "lock"}
 
 def until(condition, what):
     """Polls slowly, because most waits last a whole lease."""
-
-    def check():
-        if not (result := condition()):
-            time.sleep(1)
-        return result
-
-    return cell.until(check, 60, what)
+    return cell.until(condition, 60, what, pause_s=1)
 
 
 class Example(contextlib.ExitStack):

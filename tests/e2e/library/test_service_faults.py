@@ -25,13 +25,7 @@ EPOCH_COUNTER_BITS = 20
 
 def until(condition, what):
     """Polls slowly, because many waits last a whole lease."""
-
-    def check():
-        if not (result := condition()):
-            time.sleep(0.3)
-        return result
-
-    return cell.until(check, 60, what)
+    return cell.until(condition, 60, what, pause_s=0.3)
 
 
 class Service(contextlib.ExitStack):

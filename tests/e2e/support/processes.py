@@ -47,8 +47,8 @@ def run(arguments, seconds=CALL_S, **options):
                           stderr=subprocess.PIPE, timeout=deadline(seconds), **options)
 
 
-def until(condition, seconds, what):
-    """Polls until condition() is true, and returns what it gave."""
+def until(condition, seconds, what, pause_s=0):
+    """Polls until condition() is true, and returns what it gave. `pause_s` makes the polls rarer."""
     seconds = deadline(seconds)
     end = time.monotonic() + seconds
     interval = 0.01
@@ -58,7 +58,7 @@ def until(condition, seconds, what):
             return result
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(interval)
+        time.sleep(interval + pause_s)
         interval = min(1.2 * interval, 0.2)
 
 
