@@ -81,11 +81,14 @@ class UnreadLog(Service):
         held = self.g.hold("/held")
         own_pipe = os.open(f"/proc/{self.process.pid}/fd/2", os.O_WRONLY | os.O_NONBLOCK)
         self.addCleanup(os.close, own_pipe)
-        with self.assertRaises(BlockingIOError):  # the gateway's own buffer is full too
-            while True:
-                os.write(own_pipe, b"x" * 64)
-        self.g.ask("POST", UNKNOWN_ID).expect(410)
-        self.g.renew(held).expect(200)
+        # The relay thread takes bytes from the gateway's own buffer once, and then blocks. If it
+        # runs late, it makes room for one of these two lines.
+        for _ in range(2):
+            with self.assertRaises(BlockingIOError):
+                while True:
+                    os.write(own_pipe, b"x" * 64)
+            self.g.ask("POST", UNKNOWN_ID).expect(410)
+            self.g.renew(held).expect(200)
 
         said = bytearray()
 
