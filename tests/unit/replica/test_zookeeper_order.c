@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/paxos/paxos.h"
+#include "coordd/service/batch.h"
 #include "libcoord/base/check.h"
 #include "tests/unit/replica/relayed.h"
 
@@ -61,17 +63,23 @@ static void test_zookeeper__a_write_waits_for_a_request_that_it_cannot_pass(void
 
 static void test_zookeeper__writes_wait_while_the_leaders_queue_is_full(void)
 {
+    static char large[BATCH_BYTES_FIRST + 1];
     struct relayed *r = relayed_new(1);
 
+    memset(large, 'x', BATCH_BYTES_FIRST);
     r->cell->members[0].disk_stuck = true;
-    CREATE(r, 1, "/a", "", 0);
-    relayed_run(r, 1);
-    CREATE(r, 1, "/b", "", 0);
-    relayed_run(r, 600); /* so long that the queue takes no more */
-    CREATE(r, 1, "/c", "", 0);
+    /* The queue refuses a write only if two batches have waited behind a full window. */
+    for (int i = 0; i < PAXOS_WINDOW + 2; i++) {
+        char path[] = {'/', (char)('a' + i), '\0'};
+
+        CREATE(r, 1, path, large, 0);
+        relayed_run(r, 1);
+    }
+    relayed_run(r, BATCH_WAIT_MS_MAX + 100);
+    CREATE(r, 1, "/late", "", 0);
     HEARS(r, 1, "");
     r->cell->members[0].disk_stuck = false;
-    HEARS(r, 1, "/a; /b; /c");
+    HEARS(r, 1, "/a; /b; /c; /d; /e; /f; /late");
     relayed_free(r);
 }
 
