@@ -74,10 +74,12 @@ class WholeCell(unittest.TestCase):
 
     def test_a_list_spreads_without_a_quorum(self) -> None:
         self.begin(4)
-        for server in self.own.servers[2:]:
-            server.kill()
-        put_list(self.own.servers[1], self.revoke("alice"))
-        await_refusal(self.own.servers[0], self.alice)
+        leader = self.own.leader()
+        sender, receiver, third = self.own.followers()
+        third.kill()  # first, so that the followers cannot elect a successor
+        leader.kill()
+        put_list(sender, self.revoke("alice"))
+        await_refusal(receiver, self.alice)
 
     def test_a_member_that_joins_without_the_list_gets_it(self) -> None:
         self.begin(1)
