@@ -25,6 +25,7 @@ static int64_t days_before(int64_t year, int64_t month)
 {
     static const int in_common_year[] = {0,   31,  59,  90,  120, 151, 181,
                                          212, 243, 273, 304, 334, 365};
+    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): the month is 1 to 13 */
     return (year - FIRST_YEAR) * 365 + in_common_year[month - 1] +
            leap_years_through(month > 2 ? year : year - 1) - leap_years_through(FIRST_YEAR - 1);
 }

@@ -48,10 +48,12 @@ struct percentiles samples_percentiles(struct samples *s)
     for (size_t i = 0; i < s->count; i++)
         total += s->us[i];
     qsort(s->us, s->count, sizeof *s->us, by_value);
+    /* NOLINTBEGIN(clang-analyzer-core.DivideZero): callers pass at least one sample */
     return (struct percentiles){.p50_us = s->us[s->count / 2],
                                 .p90_us = at_least_median(s, (s->count - 1) * 9 / 10),
                                 .p99_us =
                                     at_least_median(s, (size_t)((double)(s->count - 1) * 0.99)),
                                 .max_us = s->us[s->count - 1],
                                 .mean_us = (uint32_t)(total / s->count)};
+    /* NOLINTEND(clang-analyzer-core.DivideZero) */
 }

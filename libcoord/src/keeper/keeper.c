@@ -266,6 +266,7 @@ coord_error coord_keeper_connect(const char *endpoints, const coord_client_optio
     if (e != COORD_OK)
         return e;
     CHECK(coord_keeper_open(client, &late, start_nothing, NULL, ret_keeper) == COORD_OK);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller's reference keeps the keeper */
     (*ret_keeper)->owns_client = true;
     return COORD_OK;
 }

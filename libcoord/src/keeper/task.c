@@ -327,6 +327,7 @@ void coord_task_close(coord_task *task)
         end_pause(task);
         advance(task);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller's reference keeps the task */
     await_callback(task);
     task_unref(task);
     keeper_leave(k);
