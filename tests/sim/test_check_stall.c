@@ -102,6 +102,7 @@ static void test_stall__waiting_is_excused_only_while_a_sick_leader_may_stay(voi
     sim.now_ns += ms_to_ns(2 * STALL_STAY_MS);
     leader->hung_ns = sim.now_ns;
     CU_ASSERT_FALSE(stall_excuses_waiting(&sim));
+    bench_end(&sim);
 }
 
 static void test_stall__a_leader_that_leaves_soon_after_most_disks_hung_is_found(void)

@@ -13,7 +13,9 @@ static void look_at_messages(void *listener, int i, const struct replica_event *
                              const struct effects *out)
 {
     (void)i, (void)event;
-    for (const struct effect *e = out->list; e < out->list + out->count; e++) {
+    for (uint32_t k = 0; k < out->count; k++) {
+        const struct effect *e = &out->list[k];
+
         if (e->kind != EFFECT_SEND_STREAM || e->stream != *(uint64_t *)listener)
             continue;
         Coord__V1__SessionReply *m =

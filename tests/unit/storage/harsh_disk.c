@@ -258,7 +258,8 @@ static int on_sync(struct shim_file *f, bool *skip)
         for (uint64_t page = 0; page < i->pages && !plan->keeps_cache; page++)
             if (i->dirty[page] && i->blocks[page] == BLOCK_NEW)
                 i->blocks[page] = BLOCK_LOST;
-        memset(i->dirty, 0, i->pages * sizeof *i->dirty); /* so the kernel says */
+        for (uint64_t page = 0; page < i->pages; page++)
+            i->dirty[page] = false; /* so the kernel says */
         return SQLITE_IOERR_FSYNC;
     }
     write_some(f, i, 1);
