@@ -50,7 +50,9 @@ static void test_slow_readers__full_queues_end_a_slow_stream_and_no_other(void)
     for (int i = 0; i < SLOW_READERS; i++)
         slow_streams[i] = open_stream(&slow[i], false);
     prompt_stream = open_stream(&prompt, true);
-    memset(large->data, 'x', large->length);
+    /* These bytes are no message. Letters would parse as millions of fields, and on a busy machine
+     * the search for shared values would then outlast the connections' pings. */
+    memset(large->data, 0xff, large->length);
     for (int i = 0; i < SLOW_READERS; i++)
         rpc_send_stream(server.rpc, slow_streams[i], large);
     rpc_send_stream(server.rpc, prompt_stream, answer);
