@@ -65,7 +65,8 @@ def serve(name: str, address: str) -> None:
         signal.signal(number, lambda received, _: stop.put(received))
 
     # With the witness, the leadership passes on as soon as this process dies.
-    with concurrent.futures.ThreadPoolExecutor(1) as pool, coord.Cell(witness=True) as cell:
+    # With lets_go_late, a leadership that is taken by force passes on only after the work has stopped.
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, coord.Cell(witness=True, lets_go_late=True) as cell:
         cell.follow_node(CONFIG, show_config)
         cell.follow_node(MEMBERS, show_members)
         cell.follow_leader(LEADER, show_leader)

@@ -21,6 +21,35 @@ class Service(package.WithCell):
             self.ends_well(copy)
             self.assertEqual((self.cell.lock("/service/leader"), self.cell.ok("ls", "/service/members")), (None, ""))
 
+    def test_a_forced_resignation_waits_for_the_step_of_work(self):
+        source = """
+            sys.dont_write_bytecode = True
+            sys.path.insert(0, sys.argv[1])
+            import service
+
+            def long_step(cell, grant):
+                service.say("leads")
+                grant.lost.wait()
+                try:
+                    with coord.connect() as rival, rival.lock(service.LEADER, timeout=1):
+                        service.say("rival entered")
+                except coord.Timeout:
+                    service.say("rival waited")
+
+            service.count_up = long_step
+            service.serve("a", "here:1")"""
+        copy = self.program(source, cell.ROOT + "/docs/examples")
+
+        def verdicts():
+            return [line for line in copy.lines() if line.startswith("rival")]
+
+        cell.until(lambda: "leads" in copy.lines(), 20, "it leads")
+        self.cell.ok("resign", "/service/leader")
+        cell.until(verdicts, 20, "the step has ended")
+        self.assertEqual(verdicts(), ["rival waited"])
+        copy.signal(signal.SIGTERM)
+        self.assertEqual(copy.wait(), 0)
+
     def test_a_bad_argument_or_checkpoint_is_named(self):
         self.cell.ok("put", "--parents", "/service/checkpoint", "no number")
         self.addCleanup(self.cell.ok, "rm", "/service/checkpoint")
