@@ -83,7 +83,7 @@ class Keeping:
                 is_watched = self.watch is not None and not self.watch.is_sealed
                 is_idle = is_watched and (wanted == present or self.is_taken)
                 self.pause = self.watch if self.watch and is_idle else Mailbox()
-                if wanted == present and self.persists:
+                if is_idle and wanted == present and self.persists:
                     self.error = None
                 if is_idle:
                     self.settled.seal()

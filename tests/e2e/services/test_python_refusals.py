@@ -65,6 +65,30 @@ class Refusals(package.WithCell):
         self.assertIn("Permission", leader.complained())
         cell.until(lambda: "guest" in follower.complained(), 30, "a warning names the principal")
 
+    def test_a_registration_that_loses_its_rights_warns_once(self):
+        self.cell = self.enterContext(secure.Secured())
+        source = """
+            import logging
+            logging.basicConfig()
+            me = coord.Cell(tls=sys.argv[1]).register("/members/me", background=True)
+            for is_refused in False, True, False:
+                while not me.registered or bool(me.error) != is_refused:
+                    time.sleep(0.01)
+                print("refused" if is_refused else "registered")
+            time.sleep(600)"""
+        member = self.program(source, str(self.cell.certs.user("guest")))
+        self.assertEqual(member.line(), "registered")
+        self.cell.ok("acl", "set", "/members", "other=write")
+        self.assertEqual(member.line(1), "refused")
+
+        def warnings_count():
+            return member.complained().count("a registration has failed")
+
+        cell.until(warnings_count, 30, "a warning")
+        cell.stays(lambda: warnings_count() == 1, 2.5, "the refusal is logged once")
+        self.cell.ok("acl", "set", "/members", "guest=write")
+        self.assertEqual(member.line(2), "registered")
+
 
 if __name__ == "__main__":
     cell.main()
