@@ -9,7 +9,7 @@ import socket
 import tempfile
 import unittest
 
-from support import cell, unshared
+from support import cell, manual, unshared
 
 
 def listens(port):
@@ -94,10 +94,41 @@ class FirstMinute(unittest.TestCase):
         self.assertIn("port 7404 is taken by another process; stop it, or choose", done.stderr)
         self.assertEqual(list(self.home.iterdir()), [])
 
+    def test_empty_input_prints_the_usage_even_if_a_local_server_would_not_answer(self):
+        with socket.create_server(("127.0.0.1", 7400)):
+            for empty in ': | "$0"', '"$0" </dev/null':
+                done = cell.run(["sh", "-c", empty, cell.COORDCTL], env=self.env)
+                self.assertEqual((done.returncode, done.stdout), (2, ""))
+                self.assertIn("Usage: coordctl", done.stderr)
+
+    def test_commands_come_from_a_late_pipe_or_a_file(self):
+        self.dev("--members", "1")
+        (self.home / "script").write_text("get /a\n")
+        done = cell.run(["sh", "-c", '(sleep 0.2; echo put /a late) | "$0" && "$0" <~/script', cell.COORDCTL], env=self.env)
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1:]), (0, ["late"]), done.stderr)
+
     def test_without_a_cell_coordctl_says_where_it_looked(self):
         done = self.ctl("--deadline", "1h", "ls", "/")
         self.assertEqual(done.returncode, 2)
         self.assertIn("no cell answers on 127.0.0.1:7400; start one with 'coordd dev'", done.stderr)
+
+
+class Readme(manual.Page):
+    """The other tests of pages set COORD_ENDPOINTS, which a reader of the README has not done."""
+
+    PAGE = "../README.md"
+
+    def _options(self):
+        return {"env": {"PATH": f"{cell.BIN}:{os.environ['PATH']}", "HOME": str(self.folder)}, "cwd": self.folder}
+
+    def tearDown(self):
+        for running in self.running.values():
+            running.process.terminate()
+            running.wait()
+
+    def test_its_commands_need_no_variable(self):
+        self.assertIn(unshared.MARK, os.environ)
+        self.follow("Use it")
 
 
 if __name__ == "__main__":
