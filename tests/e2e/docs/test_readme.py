@@ -39,9 +39,9 @@ class Readme(FirstCell):
         (self.folder / "main.c").write_text(self._real(self.documented("Use it", "c"), ""))
         program = build_program(self.folder / "main.c", self.folder / "main", "-Wno-unused-parameter")
         running = self.enterContext(cell.Running([program]))
-        self.assertEqual(running.line(), "the colour is ")
-        self._script("coordctl put /app/colour blue")
-        self.assertEqual(running.line(1), "the colour is blue")
+        self.assertEqual(running.line(), "the colour is blue")
+        self._script("coordctl put /app/colour green")
+        self.assertEqual(running.line(1), "the colour is green")
         cell.until(lambda: "ok" in self._script("coordctl get /app/state || true"), 30, "it leads and writes")
 
     def test_it_names_the_command_that_ci_runs(self):
