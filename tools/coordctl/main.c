@@ -6,10 +6,8 @@
  * All talk to the cell through <coord/coord.h> alone. */
 #define _GNU_SOURCE
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "libcoord/base/endpoints.h"
@@ -143,22 +141,6 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
         close(fd);
 }
 
-/* Waits for the first byte or the end of standard input, and reads nothing. */
-static bool has_input(void)
-{
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    int bytes = 0;
-    return poll(&input, 1, -1) == 1 && ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
-}
-
-/* If not, a call that names no command prints the usage. A local server that nobody has named may
- * refuse us, so we connect to it only if there are commands to run. */
-static bool has_shell_work(const struct arguments *a)
-{
-    return a->has_own_options || a->endpoints != NULL || getenv("COORD_ENDPOINTS") != NULL ||
-           isatty(STDIN_FILENO) || (local_cell_find() != NULL && has_input());
-}
-
 int main(int argc, char **argv)
 {
     coord_guardian_main(argc, argv);
@@ -173,7 +155,9 @@ int main(int argc, char **argv)
     arguments_init(&a);
     if (!arguments_parse_global(&a, argc, argv, &at, why))
         return usage_error(NULL, why);
-    if (at == argc && !a.help && !a.version && has_shell_work(&a))
+    bool has_shell_work = a.has_own_options || a.endpoints != NULL ||
+                          getenv("COORD_ENDPOINTS") != NULL || isatty(STDIN_FILENO);
+    if (at == argc && !a.help && !a.version && has_shell_work)
         return locate_cell(NULL, &a) == EXIT_DONE ? shell_run(&a) : EXIT_USAGE;
     int code;
     const struct command *c = usage_parse(NULL, argc - at, argv + at, &a, &code);

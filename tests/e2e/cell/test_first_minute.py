@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 import socket
+import subprocess
 import tempfile
 import unittest
 
@@ -94,18 +95,14 @@ class FirstMinute(unittest.TestCase):
         self.assertIn("port 7404 is taken by another process; stop it, or choose", done.stderr)
         self.assertEqual(list(self.home.iterdir()), [])
 
-    def test_empty_input_prints_the_usage_even_if_a_local_server_would_not_answer(self):
-        with socket.create_server(("127.0.0.1", 7400)):
-            for empty in ': | "$0"', '"$0" </dev/null':
-                done = cell.run(["sh", "-c", empty, cell.COORDCTL], env=self.env)
-                self.assertEqual((done.returncode, done.stdout), (2, ""))
-                self.assertIn("Usage: coordctl", done.stderr)
-
-    def test_commands_come_from_a_late_pipe_or_a_file(self):
+    def test_without_a_command_coordctl_does_not_wait_on_a_pipe(self):
         self.dev("--members", "1")
-        (self.home / "script").write_text("get /a\n")
-        done = cell.run(["sh", "-c", '(sleep 0.2; echo put /a late) | "$0" && "$0" <~/script', cell.COORDCTL], env=self.env)
-        self.assertEqual((done.returncode, done.stdout.splitlines()[-1:]), (0, ["late"]), done.stderr)
+        reader, writer = os.pipe()
+        with open(reader, "rb") as idle, open(writer, "wb"):
+            done = subprocess.run([cell.COORDCTL], env=self.env, stdin=idle, capture_output=True, text=True,
+                                  timeout=cell.deadline(10), check=False)
+        self.assertEqual((done.returncode, done.stdout), (2, ""))
+        self.assertIn("Piped commands need endpoints, or -f -", done.stderr)
 
     def test_without_a_cell_coordctl_says_where_it_looked(self):
         done = self.ctl("--deadline", "1h", "ls", "/")

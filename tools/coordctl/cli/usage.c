@@ -41,7 +41,7 @@ void usage_print_overview(FILE *out)
 {
     fputs("Usage: coordctl [OPTION...] COMMAND [OPTION...] [OPERAND...]\n\n"
           "Without COMMAND, starts an interactive shell on a terminal, or runs the commands\n"
-          "from standard input until one fails.\n",
+          "from standard input until one fails. Piped commands need endpoints, or -f -.\n",
           out);
     print_topics(out);
     fputs("\nShell options:\n", out);
