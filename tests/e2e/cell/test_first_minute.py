@@ -110,18 +110,13 @@ class FirstMinute(unittest.TestCase):
         self.assertIn("no cell answers on 127.0.0.1:7400; start one with 'coordd dev'", done.stderr)
 
 
-class Readme(manual.Page):
+class Readme(manual.DevPage):
     """The other tests of pages set COORD_ENDPOINTS, which a reader of the README has not done."""
 
     PAGE = "../README.md"
 
     def _options(self):
         return {"env": {"PATH": f"{cell.BIN}:{os.environ['PATH']}", "HOME": str(self.folder)}, "cwd": self.folder}
-
-    def tearDown(self):
-        for running in self.running.values():
-            running.process.terminate()
-            running.wait()
 
     def test_its_commands_need_no_variable(self):
         self.assertIn(unshared.MARK, os.environ)

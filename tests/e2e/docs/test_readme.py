@@ -13,7 +13,7 @@ from support import cell, gateways, manual
 from support.examples import build_example, build_program, read
 
 
-class FirstCell(manual.Page):
+class FirstCell(manual.DevPage):
     """`coordd dev` gets a folder and ports of the test. test_first_minute.py covers its defaults."""
 
     def setUp(self):
@@ -24,11 +24,6 @@ class FirstCell(manual.Page):
                       "127.0.0.1:7400": f"127.0.0.1:{port}",
                       "build/release": os.path.dirname(cell.BIN),
                       **{folder: f"{cell.ROOT}/{folder}" for folder in ("docs/", "libcoord/")}}
-
-    def tearDown(self):
-        for running in self.running.values():
-            running.process.terminate()
-            running.wait()
 
 
 class Readme(FirstCell):
@@ -42,6 +37,8 @@ class Readme(FirstCell):
         self.assertEqual(running.line(), "the colour is blue")
         self._script("coordctl put /app/colour green")
         self.assertEqual(running.line(1), "the colour is green")
+        self._script("coordctl rm /app/colour")
+        self.assertEqual(running.line(2), "the colour is ")
         cell.until(lambda: "ok" in self._script("coordctl get /app/state || true"), 30, "it leads and writes")
 
     def test_it_names_the_command_that_ci_runs(self):

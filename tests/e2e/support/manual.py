@@ -160,3 +160,12 @@ class Page(unittest.TestCase):
                 printed.append(self._script(block.text))
         self.assertTrue(printed, f'{self.PAGE} has no commands under "{heading}"')
         return "\n".join(printed)
+
+
+class DevPage(Page):
+    """A page that starts `coordd dev`. TERM makes that command stop its members before it ends."""
+
+    def tearDown(self) -> None:
+        for running in self.running.values():
+            running.process.terminate()
+            running.wait()
