@@ -132,7 +132,7 @@ class JavaScript(Client, unittest.TestCase):
                 self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
 
 
-@cell.full_only  # all that 0.6 to 0.9 declared is also in the last release
+@cell.full_only  # all that 0.6 to 0.10 declared is also in the last release
 class GoOf06(Go):
     OLD = release.V0_6
 
@@ -190,6 +190,21 @@ class JavaOf09(Java):
 @cell.full_only
 class JavaScriptOf09(JavaScript):
     OLD = release.V0_9
+
+
+@cell.full_only
+class GoOf010(Go):
+    OLD = release.V0_10
+
+
+@cell.full_only
+class JavaOf010(Java):
+    OLD = release.V0_10
+
+
+@cell.full_only
+class JavaScriptOf010(JavaScript):
+    OLD = release.V0_10
 
 
 if __name__ == "__main__":

@@ -360,10 +360,15 @@ class HeadersOf09(Headers, unittest.TestCase):
     COUNTS = {"functions": 205, "exit codes": 20}
 
 
-class InterfacesOf010(InterfacesOf03):
-    """It passed these tests against 0.6 to 0.9, so it has all their symbols, options and metrics."""
+class HeadersOf010(Headers, unittest.TestCase):
     OLD = release.V0_10
-    COUNTS = {"functions": 214, "commands": 73, "options": 61, "exit codes": 20}
+    COUNTS = {"functions": 214, "exit codes": 20}
+
+
+class InterfacesOf011(InterfacesOf03):
+    """It has all symbols, options and metrics of 0.6 to 0.10, because each release passed these tests against the one before."""
+    OLD = release.V0_11
+    COUNTS = {"functions": 219, "commands": 73, "options": 61, "exit codes": 20}
 
 
 class Programs:
