@@ -158,6 +158,10 @@ static int node_put(struct cell *cell, const struct arguments *a)
         else
             report(a, path, &stat);
     }
+    if (code == EXIT_DONE && length == 0 && a->operands_count == 1) /* `put PATH $UNSET` */
+        text_message("warning: %s: VALUE is missing and standard input is empty, so the node is "
+                     "now empty; write an empty value as ''",
+                     path);
     free(content);
     return code;
 }
