@@ -129,6 +129,15 @@ static int run(const struct command *c, struct arguments *a)
     return code;
 }
 
+/* Starts the shell for a command line without a command. Unless -f is given, empty input is
+ * refused, because `coordctl $UNSET` under cron must not succeed. */
+static int run_bare(struct arguments *a)
+{
+    if (locate_cell(NULL, a) != EXIT_DONE)
+        return EXIT_USAGE;
+    return shell_run(a, option_text(a, &option_script) == NULL);
+}
+
 /* Else a connection gets the number of one that was closed, and what we say goes there. Before
  * main, because a library may open a file in its constructor. */
 __attribute__((constructor(101))) static void open_standard_streams(void)
@@ -158,7 +167,7 @@ int main(int argc, char **argv)
     bool has_shell_work = a.has_own_options || a.endpoints != NULL ||
                           getenv("COORD_ENDPOINTS") != NULL || isatty(STDIN_FILENO);
     if (at == argc && !a.help && !a.version && has_shell_work)
-        return locate_cell(NULL, &a) == EXIT_DONE ? shell_run(&a) : EXIT_USAGE;
+        return run_bare(&a);
     int code;
     const struct command *c = usage_parse(NULL, argc - at, argv + at, &a, &code);
     if (c == NULL)

@@ -35,6 +35,12 @@ class Interactive(Base):
         t.expect(r"a two words +b\$.*test:/names \[safe\]> get", "get --deadline 60s \t")
         self.assertFalse((self.top / "ran").exists())
 
+    def test_the_command_shell_starts_it_once(self):
+        t = Terminal(self, "shell")
+        self.assertIn("the shell is already running", t.run("shell"))
+        self.assertEqual(t.run("pwd"), "/")
+        self.assertEqual(t.leave(), 0)
+
     def test_a_pasted_tab_stays_in_a_quoted_value(self):
         t = Terminal(self)
         t.run("put /pasted 'a\tb'")
@@ -176,6 +182,14 @@ class Scripts(Base):
             self.assertEqual((done.returncode, done.stderr[:6]), (2, "Usage:"))
         self.assertEqual(self.own.ctl("-f", "/dev/null").returncode, 0)
         self.assertEqual(self.own.ctl("-f", "/dev/null", "status").returncode, 2)
+
+    def test_the_command_shell_reads_a_pipe_as_f_does(self):
+        for text, code in (("", 0), ("echo a\npwd\n", 0), ("get /none\necho b\n", 1), ("put /no-value\n", 1)):
+            named, with_f = (self.own.ctl(*words, input=text) for words in (["shell"], ["-f", "-"]))
+            self.assertEqual((named.returncode, named.stdout, named.stderr), (code, with_f.stdout, with_f.stderr))
+        (self.top / "s").write_text("put /from-file 1")
+        self.assertIn('"path"', self.own.ok("shell", "--json", "--ttl", "30s", "-f", str(self.top / "s")))
+        self.assertEqual(self.own.ctl("shell", "status").returncode, 2)
 
     def test_files_are_read_as_editors_save_them(self):
         for encoding in ("utf-8", "utf-16-le", "utf-16-be"):

@@ -350,7 +350,7 @@ bool arguments_parse_global(struct arguments *a, int argc, char **argv, int *ret
 {
     if (!parse_options(a, &arguments_shell, "+:", argc, argv, why))
         return false;
-    if (a->has_own_options && optind < argc)
+    if (a->has_own_options && optind < argc && strcmp(argv[optind], "shell") != 0)
         return refuse(why, "%s before a command is not allowed",
                       a->given_count > 0 ? "-f" : "--ttl");
     *ret_index = optind;

@@ -74,6 +74,8 @@ static int run_command(struct shell *sh, struct statement **statement)
                    ? usage_error(s->command,
                                  "a shell command takes neither & nor connection options")
                    : s->command->run(&sh->cell, a);
+    if (is_named(s, "shell")) /* a second shell would take the input of the first */
+        return text_fail(EXIT_USAGE, "shell: the shell is already running");
     if (acquires && !s->words.background && a->endpoints == NULL && a->cell == NULL &&
         a->operands_count > 0 && held_has(sh, a->operands[0]))
         return text_fail(EXIT_REFUSED, "%s: this shell already holds the lock", a->operands[0]);

@@ -45,6 +45,7 @@ struct shell {
     struct arguments defaults;
     char *directory, *previous; /* owned */
     bool interactive, colours;
+    bool needs_input;      /* an empty script is a usage error */
     struct editor *editor; /* owned; NULL in a script */
     struct script *script; /* owned; NULL on a terminal */
     int wake_fd;

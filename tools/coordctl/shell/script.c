@@ -110,8 +110,7 @@ int script_close(struct shell *sh, int code)
     struct script *s = sh->script;
     if (code != EXIT_DONE && !sh->exits) {
         text_message("%s: line %zu: the script stopped with exit code %d", s->name, s->line, code);
-    } else if (s->line == 0 && option_text(&sh->defaults, &option_script) ==
-                                   NULL) { /* `coordctl $EMPTY` under cron */
+    } else if (s->line == 0 && sh->needs_input) {
         usage_print_overview(stderr);
         code = EXIT_USAGE;
     }

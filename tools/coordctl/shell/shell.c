@@ -146,9 +146,10 @@ static int run_script(struct shell *sh)
     return script_close(sh, sh->failure != EXIT_DONE ? sh->failure : code);
 }
 
-int shell_run(const struct arguments *a)
+int shell_run(const struct arguments *a, bool needs_input)
 {
     struct shell sh = {.defaults = *a,
+                       .needs_input = needs_input,
                        .interactive =
                            option_text(a, &option_script) == NULL && isatty(STDIN_FILENO),
                        .link.mutex = PTHREAD_MUTEX_INITIALIZER};

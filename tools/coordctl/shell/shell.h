@@ -4,7 +4,8 @@
 
 #include "tools/coordctl/cli/arguments.h"
 
-/* Runs a->file or standard input. `a` has the defaults of all commands. Returns the exit code. */
-int shell_run(const struct arguments *a);
+/* Runs the file of -f, or standard input. `a` has the defaults of all commands. With
+ * `needs_input`, an empty script is a usage error. Returns the exit code. */
+int shell_run(const struct arguments *a, bool needs_input);
 
 #endif
