@@ -2,6 +2,7 @@
 """Plays README.md and the tutorial, and runs the small programs of docs/examples."""
 
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -73,6 +74,24 @@ class Compose(FirstCell):
         self._run(manual.Step("cell", serve, ["ready", "(keeps running)"]))
         self._run(manual.Step("", check, []))
         gateways.Client(port).hold("/composed")
+
+
+class StandardC(unittest.TestCase):
+    def test_every_example_compiles_as_c11(self):
+        root = pathlib.Path(cell.ROOT)
+        programs = {str(path): path.read_text() for path in (*root.glob("docs/examples/*.c"), root / "tools/man/examples.c")}
+        for page in root / "README.md", *root.glob("docs/**/*.md"):
+            for block in manual.blocks(page):
+                if block.language == "c" and "int main(" in block.text:
+                    programs[f"{page}: {block.heading}"] = block.text
+        self.assertIn(f"{root}/README.md: Use it", programs)
+        glib = cell.run(["pkg-config", "--cflags", "glib-2.0"], check=True).stdout.split()
+        command = ["cc", "-std=c11", "-Wall", "-Wpedantic", "-Werror", "-fsyntax-only", f"-I{root}/libcoord/include",
+                   f"-I{root}/docs/examples", *glib, "-xc", "-"]
+        for name, text in programs.items():
+            with self.subTest(name):
+                done = cell.run(command, 60, input=text)
+                self.assertEqual(done.returncode, 0, done.stderr)
 
 
 class Examples(unittest.TestCase):
