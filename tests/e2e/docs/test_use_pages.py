@@ -176,10 +176,54 @@ class Data(Page):
     PAGE = "use/data.md"
 
     def test_export_and_import(self):
-        self.put({"/app/key": b"\0\xff", "/app/port": "8080"})
+        self.put({"/app/settings/key": b"\0\xff", "/app/settings/port": "8080"})
         self.names["revision 41"] = "revision ..."
         self.follow("Export and import")
-        self.assertEqual(self.cell.ok("get", "/staging/app/port"), "8080\n")
+        self.assertEqual(self.cell.ok("get", "/staging/settings/port"), "8080\n")
+
+    def publish(self, files):
+        """Runs the page's script in a plain sh, on a folder with exactly these files."""
+        shutil.rmtree(self.folder / "settings", ignore_errors=True)
+        for name, content in files.items():
+            (self.folder / "settings").mkdir(exist_ok=True)
+            (self.folder / "settings" / name).write_bytes(content)
+        return cell.run(["sh", "-c", self.documented("Publish settings from git", "sh")], 120, **self._options())
+
+    def published(self):
+        return {name: self.cell.ok("get", "-o", "raw", f"/app/settings/{name}", text=False)
+                for name in self.cell.ok("ls", "/app/settings").split()}
+
+    def test_publishing_is_one_transaction_with_the_deletions(self):
+        self.put({"/app/settings/extra": "1", "/app/settings/port": "80", "/app/settings/same": "s", "/app/primary": "a"})
+        files = {"port": b"8080\n", "same": b"s", "empty": b"", "bytes": bytes(range(256)) + b"\0" * 64, "dash": b"--parents"}
+        done = self.publish(files)
+        self.assertEqual((done.returncode, done.stdout.count("revision")), (0, 1), done.stderr)
+        self.assertNotIn("same", done.stdout)
+        self.assertEqual(self.published(), files)
+        self.assertEqual(self.cell.ok("get", "/app/primary"), "a\n")
+        again = self.publish(files)
+        self.assertEqual((again.returncode, again.stdout), (0, ""))
+
+    def test_publishing_changes_nothing_without_the_folder_or_beyond_128_changes(self):
+        self.cell.ok("txn", "-f", "-", input="".join(f"put /app/settings/{i} x --parents\n" for i in range(128)))
+        before = self.cell.ok("export", "/app/settings")
+        for files in {}, {"new": b"1"}:
+            self.assertNotEqual(self.publish(files).returncode, 0)
+            self.assertEqual(self.cell.ok("export", "/app/settings"), before)
+        self.assertEqual(self.publish({"0": b"y"}).returncode, 0)
+        self.assertEqual(self.published(), {"0": b"y"})
+
+    def test_an_earlier_value(self):
+        commit = "git add settings; git -c user.name=t -c user.email=t@example.org commit -qm change"
+        self._script("git init -q")
+        self.publish({"port": b"8080"})
+        self._script(f"{commit}; coordctl backup prod.backup")
+        self.publish({"port": b"1"})
+        self._script(commit)
+        self.follow("Get an earlier value back")
+        self.assertEqual(self.published(), {"port": b"1"})
+        self.follow("Publish settings from git")
+        self.assertEqual(self.published(), {"port": b"8080"})
 
     def test_imports_from_others(self):
         """Scripts print what etcdctl and consul would."""
@@ -240,6 +284,30 @@ class Render(Page):
             path = self.folder / name
             cell.until(lambda: path.exists() and text in path.read_text(), 10, name)
         self.assertEqual(service.wait(), -1, "SIGHUP")
+
+    def test_machines_reload_one_at_a_time(self):
+        """Each machine is a folder. Its restart lasts until the test lets it end."""
+        self.put({"/app/config": "blue"})
+        self.program("systemctl", "touch began; until [ -e may-end ]; do sleep 0.05; done; cp app.conf loaded")
+        (step,) = manual.steps_by_heading(self.PAGE)["Reload one machine at a time"]
+        self.follow("Reload one machine at a time")
+        cell.until((self.folder / "began").exists, 30, "the first machine reloads")
+        second = self.folder / "second"
+        second.mkdir()
+        (second / "may-end").touch()
+        self.enterContext(cell.Running(["sh", "-c", "exec " + step.command], **{**self._options(), "cwd": second}))
+        self.cell.wait_in_line("/app/reload")
+        self.assertFalse((second / "began").exists())
+        (self.folder / "may-end").touch()
+        for loaded in self.folder / "loaded", second / "loaded":
+            cell.until(lambda: loaded.exists() and loaded.read_text() == "blue", 30, loaded)
+        cell.until(lambda: not self.cell.json("locks")["locks"], 30, "both reloads have ended")
+
+    def test_mode_never_changes_a_file_that_exists(self):
+        self.put({"/app/config": "blue"})
+        self._script("echo old >old.conf; chmod 644 old.conf; for file in old.conf new.conf; do "
+                     "coordctl watch --once --mode 600 --render $file /app/config; done")
+        self.assertEqual(self._script("stat -c %a old.conf new.conf; cat old.conf"), "644\n600\nblue")
 
 
 class Grpc(Page):
