@@ -66,6 +66,12 @@ class Archive(unittest.TestCase):
             terms, = re.findall(rf"(?m)^{re.escape(library.name)}: (\S+);", (folder / "licenses/SOURCES").read_text())
             self.assertRegex((folder / "licenses" / terms).read_text(), "(?i)copyright")
 
+    def test_the_page_takes_the_installer_from_it(self):
+        """test_archive_units.py runs the installer on machines of its own."""
+        self.sh(self.documented("Install the archive", "operate/packages.md").rpartition("\n")[0])
+        self.assertEqual((self.home / "install-archive").read_bytes(),
+                         pathlib.Path(cell.ROOT, "tools/archive/install-archive").read_bytes())
+
     def test_it_lists_the_package_of_each_library(self):
         folder = self.unpack()
         listed = clients.succeed("dpkg-query", f"--admindir={folder}/var/lib/dpkg", "-Wf", "${Package} ").split()
