@@ -35,9 +35,9 @@ typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
  * after @work has returned. If the lock was lost by then, it campaigns again. The lock counts as
  * lost in the same cases as that of coord_keeper_lock, and also if @work returns:
  * - COORD_ERR_JEOPARDY, COORD_ERR_EXPIRED or COORD_ERR_STALE_SEQUENCER.
- * - COORD_ERR_CANCELLED without a stop. The calls of a killed session return that.
- * - COORD_ERR_TIMEOUT, COORD_ERR_MAYBE_APPLIED or COORD_ERR_UNAVAILABLE without a stop, if the cell
- *   was unreachable during the failed call, or does not answer now.
+ * - COORD_ERR_CANCELLED without a stop, if the lock's session was killed.
+ * - COORD_ERR_TIMEOUT, COORD_ERR_MAYBE_APPLIED or COORD_ERR_UNAVAILABLE without a stop or an
+ *   interrupt, if the cell was unreachable during the failed call, or does not answer now.
  *
  * @keeper   of coord_keeper_connect, or one whose sessions have lets_go_late.
  * @value    @length bytes that are published with each election, such as an address.
@@ -45,9 +45,8 @@ typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
  * @work     runs in the calling thread, and may block.
  *
  * Returns the result of @work if that has returned without a loss or a stop. Otherwise it returns:
- *   COORD_ERR_CANCELLED   the keeper was stopped or closed; nothing else causes it. An error of
- *                         @work takes precedence, unless the lock was lost or the stop has
- *                         interrupted the failed call.
+ *   COORD_ERR_CANCELLED   the keeper was stopped or closed. An error of @work takes precedence,
+ *                         unless the lock was lost or the stop has interrupted the failed call.
  *   COORD_ERR_PERMISSION  the cell refuses the campaign. The same goes for the other errors of
  *                         coord_campaign that no outage or overload explains. */
 COORD_API COORD_MUST_USE coord_error coord_lead(coord_keeper *keeper, const char *path,

@@ -14,8 +14,13 @@ if TYPE_CHECKING:
     from ._cell import BaseCell
 
 PAUSE_S = (0.05, 2.0)  # the first and the longest pause after a failed attempt
+SHORT_TERM_S = 1.0  # a term that is lost so soon counts as a failed attempt
 # The errors of a wait for the leadership that a later attempt can overcome.
 _TEMPORARY = (*PASSING, errors.NotHeld, errors.MaybeApplied, errors.Jeopardy, errors.InstanceGone)
+
+
+def _longer(pause_s: float) -> float:
+    return min(max(2 * pause_s, PAUSE_S[0]), PAUSE_S[1])
 
 
 class Campaign:
@@ -26,6 +31,7 @@ class Campaign:
         self._term: Claim | None = None
         self._term_began = 0.0
         self._pause_s = 0.0
+        self._term_pause_s = 0.0  # after the last term
         self._is_over = False
 
     async def goes_on(self) -> bool:
@@ -43,7 +49,6 @@ class Campaign:
         term = self._term
         if term is not None and term.safe_ms() and await Diagnosis(term, self._term_began).is_loss(raised):
             term.lose("the cell did not answer the work's call, or no longer confirms the leadership")
-            self._pause_s = PAUSE_S[0]
 
     def __enter__(self) -> None:
         self._term = None
@@ -62,8 +67,11 @@ class Campaign:
                 raise cause
             return isinstance(raised, errors.Error)
         if term is None and isinstance(raised, _TEMPORARY):
-            self._pause_s = min(max(2 * self._pause_s, PAUSE_S[0]), PAUSE_S[1])
-        elif not is_lost:
+            self._pause_s = _longer(self._pause_s)
+        elif is_lost:
+            is_short = time.monotonic() - self._term_began < SHORT_TERM_S
+            self._pause_s = self._term_pause_s = _longer(self._term_pause_s) if is_short else 0
+        else:
             return False
         _background.log(logging.WARNING, "%s: entering the election again after %r", self._path, cause or raised)
         self._is_over = False

@@ -19,7 +19,6 @@ _KINDS = (
     errors.Unavailable,
     errors.Jeopardy,
     errors.Expired,
-    errors.Cancelled,  # by the end of the session
     asyncio.CancelledError,  # as by asyncio.timeout
 )
 

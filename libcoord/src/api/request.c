@@ -129,6 +129,15 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 
+/* The session itself learns of a kill only from the answer to its next KeepAlive. The cell's texts
+ * begin with their subject, and never change. */
+static bool says_killed(const struct client_effect *e)
+{
+    static const char subject[] = "session: ";
+    return e->status == ERR_CANCELLED && e->answer != NULL &&
+           strncmp(message_of(e->answer), subject, sizeof subject - 1) == 0;
+}
+
 void call_answered(struct call *c, const struct client_effect *e)
 {
     static const Coord__V1__Answer empty = COORD__V1__ANSWER__INIT;
@@ -139,6 +148,8 @@ void call_answered(struct call *c, const struct client_effect *e)
     c->result.revision = answer->revision;
     if (status != COORD_OK) {
         explain(s, c, e);
+        if (says_killed(e))
+            atomic_store(&s->is_killed, true);
         c->cause = answer_cause(answer);
         if (c->takes_refusals && e->answer != NULL)
             (void)c->take(c, answer);

@@ -2,10 +2,12 @@
  * the rules of the other languages' clients (docs/reference/clients.md). */
 #include <stdio.h>
 
-#include "libcoord/base/check.h"
 #include "libcoord/src/keeper/keeper.h"
 
-enum { RESIGN_MS = 3000 };
+enum {
+    RESIGN_MS = 3000,
+    SHORT_TERM_MS = 1000, /* the pause before the next campaign grows while terms end so soon */
+};
 
 struct claim {
     coord_keeper *keeper; /* counted */
@@ -136,7 +138,6 @@ static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome
     char detail[DETAIL_BYTES]; /* the release overwrites the thread's */
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
     bool is_stopped = keeper_refusal(k) != COORD_OK;
-    CHECK(outcome != COORD_ERR_CANCELLED || is_stopped);
     if (is_stopped && work_was_interrupted(lock, outcome, began_ns))
         outcome = COORD_OK;
     (void)coord_unlock(lock, is_stopped ? keeper_farewell_ms(k) : RESIGN_MS);
@@ -146,9 +147,19 @@ static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome
     return is_stopped ? keeper_refusal(k) : COORD_OK;
 }
 
+/* The thread's error detail may be that of another call than the one whose error the work returns.
+ */
+static coord_error fail_as_lost(coord_error outcome)
+{
+    if (outcome == COORD_OK)
+        return fail(COORD_ERR_NOT_HELD, "the leadership was lost");
+    return fail(COORD_ERR_NOT_HELD, "the leadership was lost; the work returned %s",
+                coord_error_name(outcome));
+}
+
 static coord_error lead(const struct claim *claim, coord_lead_callback *work, void *context)
 {
-    for (;;) {
+    for (int64_t pause_ms = KEEPER_PAUSE_MS_MIN;;) {
         coord_lock *lock = NULL;
         coord_error e = claim_acquire(claim, &lock);
         if (e != COORD_OK)
@@ -159,11 +170,13 @@ static coord_error lead(const struct claim *claim, coord_lead_callback *work, vo
             !work_means_loss(lock, e, keeper_is_stopped(claim->keeper), began_ns))
             return resign(claim->keeper, lock, e, began_ns);
         (void)coord_unlock_async(lock, COORD_FOREVER, NULL, NULL);
+        coord_error outcome = e;
         e = check_process(claim->keeper->client); /* the work may have returned in a child */
         if (e != COORD_OK)
             return e;
-        int64_t pause_ms = KEEPER_PAUSE_MS_MIN;
-        claim_back_off(claim, fail(COORD_ERR_NOT_HELD, "the leadership was lost"), &pause_ms);
+        if (now_ns() - began_ns > ms_to_ns(SHORT_TERM_MS))
+            pause_ms = KEEPER_PAUSE_MS_MIN;
+        claim_back_off(claim, fail_as_lost(outcome), &pause_ms);
     }
 }
 

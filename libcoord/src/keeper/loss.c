@@ -1,9 +1,7 @@
 /* loss.c - decides whether the result of a leader's work means that the leadership is lost.
  *
  * A call often fails before the session learns of the outage or of its own end. So the lock's state
- * alone does not tell.
- *
- * Invariant: only a stop or a close makes coord_lead return COORD_ERR_CANCELLED. */
+ * alone does not tell. */
 #include <stdio.h>
 
 #include "libcoord/src/keeper/keeper.h"
@@ -45,18 +43,21 @@ bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_be
 
 bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int64_t term_began_ns)
 {
+    coord_session *s = coord_lock_session(lock);
     if (e == COORD_ERR_JEOPARDY || e == COORD_ERR_EXPIRED || e == COORD_ERR_STALE_SEQUENCER)
         return true;
     if (is_stopped) /* nobody campaigns again, and the caller wants the result of a last write */
         return false;
     if (e == COORD_ERR_CANCELLED) /* the cell gives that answer to a session that was killed */
-        return true;
+        return atomic_load(&s->is_killed);
+    if (atomic_load(&s->calls.interrupted)) /* the session would refuse the next campaign */
+        return false;
     if (e != COORD_ERR_TIMEOUT && e != COORD_ERR_MAYBE_APPLIED && e != COORD_ERR_UNAVAILABLE)
         return false;
-    enum unanswered why = last_unanswered(coord_lock_session(lock), term_began_ns);
+    enum unanswered why = last_unanswered(s, term_began_ns);
     if (why == UNANSWERED_IN_OUTAGE)
         return true;
     int64_t asked_ns = now_ns();
     return !cell_answers(lock, why == UNANSWERED_TOO_SLOW ? SILENT_AGAIN_MS : SILENT_MS) ||
-           session_had_outage(coord_lock_session(lock), asked_ns); /* a new leader has answered */
+           session_had_outage(s, asked_ns); /* a new leader has answered */
 }

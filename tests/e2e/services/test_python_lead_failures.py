@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import inspect
 import threading
+import time
 import unittest
 
 from support import cell, package
@@ -196,6 +197,17 @@ class Threads(unittest.TestCase):
             [coord.NoNode, coord.StaleSequencer, coord.Timeout, coord.Timeout, coord.MaybeApplied],
         )
 
+    def test_a_call_of_another_cell_that_is_closed_ends_it(self):
+        async def step(c, grant):
+            second = self.kind(trial.cell.endpoints)
+            await done(second.get("/"))
+            await done(second.close())
+            await read(second, grant)
+
+        with Trial(self.kind, step, ttl=60) as trial:
+            trial.start()
+            self.assertEqual(trial.outcome(), coord.Cancelled)
+
     def test_a_wait_for_an_event_that_ends_in_an_outage_is_a_loss(self):
         async def step(c, grant):
             watch = await done(c.watch("/quiet"))
@@ -241,6 +253,21 @@ class Handlers(package.Connected):
                 own.get("/ready")
         except coord.Unavailable:
             self.assertRaises(KeyError, own.lead, "/handler", "me", work)
+
+
+class Pauses(package.Connected):
+    def test_terms_that_fail_at_once_slow_down_and_name_their_error(self):
+        began, hasty = [], self.enterContext(coord.Cell(self.cell.endpoints, timeout=0))
+
+        def work(grant):
+            began.append(time.monotonic())
+            if len(began) <= 6:
+                hasty.get("/ready", freshness="quorum")
+
+        with self.assertLogs("coord", "WARNING") as logs:
+            self.c.lead("/short", "me", work)
+        self.assertGreaterEqual(began[6] - began[5], 1.5)
+        self.assertRegex(logs.output[-1], "again after (Timeout|Unavailable)")
 
 
 if __name__ == "__main__":

@@ -239,6 +239,69 @@ static void test_keeper__a_failure_by_an_outage_or_a_killed_session_is_a_loss(vo
     (void)coord_keeper_close(keeper, MS);
 }
 
+static coord_error lock_with_stopped_keeper(coord_lock *lock)
+{
+    coord_keeper *second = NULL;
+    OK(coord_keeper_connect(cell.endpoints, NULL, NULL, &second));
+    coord_keeper_stop(second);
+    coord_error e = coord_keeper_lock(second, "/other", NULL, MS, &lock);
+    (void)coord_keeper_close(second, MS);
+    return e;
+}
+
+static coord_error sleep_when_interrupted(coord_lock *lock)
+{
+    coord_session_interrupt(coord_lock_session(lock));
+    return coord_lock_sleep(lock, MS);
+}
+
+/* Returns what a write returns that the interrupt has met on its way. */
+static coord_error write_when_interrupted(coord_lock *lock)
+{
+    coord_session_interrupt(coord_lock_session(lock));
+    return COORD_ERR_MAYBE_APPLIED;
+}
+
+static void test_keeper__a_cancellation_in_a_live_session_ends_the_campaign(void)
+{
+    CU_ASSERT_EQUAL_FATAL(lead_after(lock_with_stopped_keeper, LONG_TTL_MS), COORD_ERR_CANCELLED);
+    CU_ASSERT_EQUAL(lead_after(sleep_when_interrupted, LONG_TTL_MS), COORD_ERR_CANCELLED);
+    CU_ASSERT_EQUAL(lead_after(write_when_interrupted, LONG_TTL_MS), COORD_ERR_MAYBE_APPLIED);
+}
+
+enum { FAILING_TERMS = 6 };
+
+static int64_t term_began_ns[FAILING_TERMS + 1];
+static atomic_bool is_error_reported;
+
+static coord_error fail_at_once(void *context, coord_lock *lock)
+{
+    int *terms_count = context;
+    (void)lock;
+    term_began_ns[*terms_count] = now_ns();
+    return ++*terms_count <= FAILING_TERMS ? COORD_ERR_STALE_SEQUENCER : COORD_OK;
+}
+
+static void look_for_error(void *context, coord_error error, const char *detail)
+{
+    (void)context, (void)error;
+    if (strstr(detail, coord_error_name(COORD_ERR_STALE_SEQUENCER)) != NULL)
+        is_error_reported = true;
+}
+
+/* The sixth pause is at least half of 32 times the first. */
+static void test_keeper__terms_that_fail_at_once_slow_down_and_name_their_error(void)
+{
+    int terms_count = 0;
+    connect_with(LONG_TTL_MS);
+    coord_keeper_on_retry(keeper, look_for_error, NULL);
+    OK(coord_lead(keeper, "/short", "", 0, NULL, fail_at_once, &terms_count));
+    CU_ASSERT(term_began_ns[FAILING_TERMS] - term_began_ns[FAILING_TERMS - 1] >=
+              ms_to_ns(16 * KEEPER_PAUSE_MS_MIN));
+    CU_ASSERT(is_error_reported);
+    OK(coord_keeper_close(keeper, MS));
+}
+
 static coord_error wait_for_own_lock(void *context, coord_lock *lock)
 {
     coord_lock *none = NULL;
@@ -504,6 +567,8 @@ int main(int argc, char **argv)
         TEST(test_keeper__a_leader_campaigns_until_its_work_returns_without_a_loss),
         TEST(test_keeper__a_leader_resigns_only_after_its_work),
         TEST(test_keeper__a_failure_by_an_outage_or_a_killed_session_is_a_loss),
+        TEST(test_keeper__a_cancellation_in_a_live_session_ends_the_campaign),
+        TEST(test_keeper__terms_that_fail_at_once_slow_down_and_name_their_error),
         TEST(test_keeper__a_timeout_while_the_cell_answers_ends_the_campaign),
         TEST(test_keeper__a_stop_cancels_the_write_before_it_and_none_after_a_resume),
         TEST(test_keeper__a_borrowed_session_outlives_its_replacement),
