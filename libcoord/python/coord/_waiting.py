@@ -12,7 +12,6 @@ import itertools
 import math
 import os
 import sys
-import threading
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
@@ -24,8 +23,9 @@ from ._native import ffi, lib
 P = ParamSpec("P")
 R = TypeVar("R")
 
-SLICE_MS = 1000  # of the main thread's wait; a signal that arrives just before it is handled after it
-LONG_SLICE_MS = 3600_000  # of other threads, which run no signal handlers
+# A thread's wait returns to the interpreter so often. Only then does the thread see an exception that another thread
+# has set for it, or a signal that arrived just before the wait.
+SLICE_MS = 1000
 
 mutex: Any = _introspection.Mutex()  # a finalizer or a signal handler may enter it again
 holds_mutex = _introspection.ownership_test(mutex)
@@ -138,14 +138,13 @@ def left_until(end: float, least: float = 0) -> float | None:
 
 
 async def wait_in_thread(mailbox: Mailbox, timeout: float | None) -> None:
-    slice_ms = SLICE_MS if threading.get_ident() == threading.main_thread().ident else LONG_SLICE_MS
     if timeout is None:
-        while not without_mutex(wait_for_mailbox, mailbox.name, slice_ms):
+        while not without_mutex(wait_for_mailbox, mailbox.name, SLICE_MS):
             pass
         return
     end = end_of(timeout)
     while (left := end - time.monotonic()) > 0:
-        if without_mutex(wait_for_mailbox, mailbox.name, math.ceil(min(1000 * left, slice_ms))):
+        if without_mutex(wait_for_mailbox, mailbox.name, math.ceil(min(1000 * left, SLICE_MS))):
             return
 
 

@@ -28,6 +28,35 @@ class Signals(package.WithCell):
         self.assertEqual(program.line(7), "done")
         self.await_no_claim("/i")
 
+    def test_an_exception_from_another_thread_ends_every_wait_and_leaves_no_claim(self):
+        program = self.program("""
+            import ctypes
+            c = coord.connect()
+            def hold():
+                with c.lock("/t/mine") as mine:
+                    mine.lost.wait(3600)
+            def task(wait):
+                try:
+                    wait()
+                except TimeoutError:
+                    print("ended")
+            def waits(thread):
+                return sys._current_frames()[thread.ident].f_code.co_name == "without_mutex"
+            with c.lock("/t/held"):
+                threads = [threading.Thread(target=task, args=[wait], daemon=True)
+                           for wait in (c.lock("/t/held").acquire, hold, c.watch("/t/none").get)]
+                for thread in threads:
+                    thread.start()
+                while not (c.lock("/t/mine").holders() and c.stat("/t/held").lock_waiters_count and all(map(waits, threads))):
+                    time.sleep(0.01)
+                for thread in threads:
+                    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread.ident), ctypes.py_object(TimeoutError))
+                    thread.join()
+            print("done")
+            time.sleep(600)""")
+        self.assertEqual(program.line(3), "done")
+        self.await_no_claim("/t")
+
     def test_an_interrupt_at_any_moment_leaves_no_claim(self):
         """CPython runs signal handlers where a function begins and where a C function has returned.
         A profile function raises at each of these points in turn."""

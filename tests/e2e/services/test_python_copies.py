@@ -215,7 +215,6 @@ class Copies(package.Connected):
         # With this lease, the session itself wakes every 20 s. A poll would wake a thread each second.
         source = """
             cell = coord.Cell(ttl=60)
-            threading.Thread(target=cell.lead, args=["/idle-leader", "standby", print], daemon=True).start()
             copies = cell.follow_node("/idle", id), cell.follow_leader("/idle-leader", id)
             waiting, own = (cell.register(f"/idle/{name}", background=True) for name in ("taken", "free"))
             while not (waiting.error and own.registered and all(copy.current for copy in copies)):
