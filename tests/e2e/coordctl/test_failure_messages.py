@@ -44,6 +44,16 @@ class Messages(unittest.TestCase):
             self.assertNotEqual(run.wait(30), 0)
             self.assertIn(f"already {word}", run.complained())
 
+    def test_a_paused_holder_names_no_failure_of_the_cell(self):
+        for command in (), ("--", "sh", "-c", "echo; exec sleep 600"):
+            holder = self.enterContext(self.cell.begin("lock", "--ttl=4s", "/paused", *command))
+            holder.line()
+            holder.signal(signal.SIGSTOP)
+            self.cell.ok("lock", "/paused", "--", "true")
+            holder.signal(signal.SIGCONT)
+            self.assertNotEqual(holder.wait(30), 0)
+            self.assertRegex(holder.complained(), "(?m)lost: the cell did not renew our lease in time$")
+
     def test_a_large_file_is_refused_by_its_size(self):
         def limit_memory():
             resource.setrlimit(resource.RLIMIT_AS, (GIB, GIB))
