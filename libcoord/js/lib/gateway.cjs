@@ -210,11 +210,14 @@ class Gateway {
    */
   refusal(path, response) {
     const body = parse(response);
-    if (typeof body?.error !== "string" || typeof body.text !== "string")
+    if (typeof body?.error !== "string" || typeof body.text !== "string") {
+      // Another server may have the gateway's old address, so the next request dials anew.
+      for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
       return new CoordError(
         "UNREACHABLE",
         `the answer from ${this.endpoint.address} is not a Coord gateway's (HTTP status ${response.status})`,
       );
+    }
     this.heard(response);
     if (response.status === 401)
       body.text =

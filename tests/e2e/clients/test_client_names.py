@@ -3,6 +3,7 @@
 requests look the name up. The tests run in their own network and mount namespaces, with their own name server."""
 
 import contextlib
+import http.server
 import os
 import pathlib
 import signal
@@ -41,6 +42,25 @@ class NameServer(contextlib.ExitStack):
             header = query[:2] + bytes([0x81, 0x80, 0, 1, 0, wants_ipv4, 0, 0, 0, 0])
             record = bytes.fromhex("c00c 0001 0001 00000000 0004") + socket.inet_aton(address)
             self.socket.sendto(header + question + record * wants_ipv4, asker)
+
+
+class Stranger(http.server.BaseHTTPRequestHandler):
+    """An ordinary HTTP server, which keeps its connections open."""
+
+    protocol_version = "HTTP/1.1"
+    was_asked = threading.Event()
+
+    def refuse(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.was_asked.set()
+        self.send_response(404)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_GET = do_POST = do_DELETE = refuse
+
+    def log_message(self, *_):
+        pass
 
 
 class Scenarios:
@@ -123,6 +143,22 @@ class Scenarios:
         self.start_driver(self.port)
         call = self.hold(ttl_ms=60000)
         self.move(gateway)
+        self.enterContext(self.cell.begin("unlock", "--force", self.path))
+        self.assertEqual(call.event("warned")["reason"], "revoked")
+
+    def test_a_holder_leaves_the_server_that_has_taken_the_old_address(self):
+        gateway = self.start_gateway(OLD)
+        self.start_driver(self.port)
+        call = self.hold(ttl_ms=60000)
+        gateway.signal(signal.SIGTERM)
+        gateway.wait()
+        stranger = self.enterContext(http.server.ThreadingHTTPServer((OLD, self.port), Stranger))
+        Stranger.was_asked.clear()
+        threading.Thread(target=stranger.serve_forever, daemon=True).start()
+        self.addCleanup(stranger.shutdown)
+        cell.until(Stranger.was_asked.is_set, 20, "a renewal reaches the other server")
+        self.names.address = NEW
+        self.start_gateway(NEW)
         self.enterContext(self.cell.begin("unlock", "--force", self.path))
         self.assertEqual(call.event("warned")["reason"], "revoked")
 

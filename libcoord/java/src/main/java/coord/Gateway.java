@@ -217,6 +217,8 @@ final class Gateway {
     JsonObject body = response.json();
     String code = text(body, "error");
     if (code == null || text(body, "text") == null) {
+      // Another server may have the gateway's old address, so the next request dials anew.
+      closeIdleConnections();
       return new CoordException(
         CoordException.UNREACHABLE,
         "the answer from " +
