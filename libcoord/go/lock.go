@@ -54,8 +54,11 @@ func (g Grant) Err() error {
 // work has returned or panicked. Waiters are served in order. The lock is not
 // reentrant: a nested call for the same path waits like any other.
 //
-// The context of work ends with ctx, at a loss, and before the release. After
-// a loss WithLock returns a [*LostError], even if work returns nil.
+// The context of work ends with ctx, at a loss, and before the release. Its Err
+// and Done read the clocks. A context derived from it can end late after a pause
+// of the process, so check [Grant.Err] before each step.
+//
+// After a loss WithLock returns a [*LostError], even if work returns nil.
 // Otherwise it returns what work returned. If ctx ends during the wait,
 // WithLock leaves the queue and returns an error that matches ctx.Err().
 func (c *Cell) WithLock(ctx context.Context, path string, work func(context.Context, Grant) error, options ...LockOption) error {
@@ -156,5 +159,22 @@ func (cl *claim) hold(ctx context.Context, work func(context.Context, Grant) err
 		}
 		lost, err = true, &report
 	}()
-	return false, work(ctx, cl.grant)
+	return false, work(workContext{ctx, cl.grant.lease}, cl.grant)
+}
+
+// A workContext reads the clocks in Done and Err. After a pause of the process,
+// the work can run before the lease's timer has ended the context.
+type workContext struct {
+	context.Context
+	lease *lease
+}
+
+func (c workContext) Done() <-chan struct{} {
+	c.lease.state()
+	return c.Context.Done()
+}
+
+func (c workContext) Err() error {
+	c.lease.state()
+	return c.Context.Err()
 }
