@@ -21,13 +21,14 @@ public class Lead {
   }
 
   static void schedule(Cell cell, Grant grant) throws InterruptedException {
-    do {
+    while (!grant.lost()) {
       try {
         cell.put("/scheduler/last-run", Instant.now().toString(), Condition.ifHeld(grant));
         System.out.println("leading with the token " + grant.token());
       } catch (CoordException e) {
         System.err.println(e);
       }
-    } while (!grant.awaitLoss(Duration.ofSeconds(1)));
+      grant.awaitLoss(Duration.ofSeconds(1));
+    }
   }
 }

@@ -25,7 +25,7 @@ func main() {
 }
 
 func schedule(ctx context.Context, cell *coord.Cell, g coord.Grant) error {
-	for {
+	for g.Err() == nil {
 		now := []byte(time.Now().Format(time.RFC3339))
 		if _, err := cell.Put(ctx, "/scheduler/last-run", now, coord.IfHeld(g)); err != nil {
 			log.Print(err)
@@ -38,4 +38,5 @@ func schedule(ctx context.Context, cell *coord.Cell, g coord.Grant) error {
 		case <-time.After(time.Second):
 		}
 	}
+	return nil
 }

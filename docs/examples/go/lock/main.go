@@ -12,7 +12,7 @@ func main() {
 	cell := coord.New("") // COORD_GATEWAY, or else 127.0.0.1:7470
 	err := cell.WithLock(context.Background(), "/jobs/report", func(ctx context.Context, g coord.Grant) error {
 		fmt.Println("alone, with the fencing token", g.Token)
-		return nil // Real work passes ctx on: it ends before the lock can pass on.
+		return nil // Real work passes ctx on, and checks g.Err() before each step.
 	})
 	if err != nil {
 		log.Fatal(err)
