@@ -9,7 +9,7 @@ a checkpoint up. No copy ends because of an outage, and each may start before th
 import concurrent.futures
 import functools
 import logging
-import queue
+import os
 import signal
 import sys
 import threading
@@ -21,6 +21,7 @@ MEMBERS = "/service/members"
 LEADER = "/service/leader"
 CHECKPOINT = "/service/checkpoint"
 STEP_S = 0.5
+STOPS = signal.SIGTERM, signal.SIGINT
 
 output_lock = threading.Lock()  # the leader and the show_ functions run in different threads
 
@@ -60,9 +61,13 @@ def count_up(cell: coord.Cell, grant: coord.Grant) -> None:
 
 def serve(name: str, address: str) -> None:
     """Returns after TERM or INT, and raises if the campaign fails."""
-    stop: queue.SimpleQueue[object] = queue.SimpleQueue()  # unlike an Event, it is safe in a signal handler
-    for number in signal.SIGTERM, signal.SIGINT:
-        signal.signal(number, lambda received, _: stop.put(received))
+    # Any thread can receive a signal, but Python runs the handler only in the main thread, and does
+    # not wake that thread for it. So the main thread waits on a pipe that gets each signal's number.
+    signals, wake = os.pipe()
+    os.set_blocking(wake, False)
+    signal.set_wakeup_fd(wake)
+    for number in STOPS:
+        signal.signal(number, lambda *_: None)
 
     # With the witness, the leadership passes on as soon as this process dies.
     # With lets_go_late, a leadership that is taken by force passes on when the work has stopped, or
@@ -74,8 +79,9 @@ def serve(name: str, address: str) -> None:
         cell.register(f"{MEMBERS}/{name}", address, background=True)
 
         campaign = pool.submit(cell.lead, LEADER, address, functools.partial(count_up, cell))
-        campaign.add_done_callback(stop.put)
-        stop.get()
+        campaign.add_done_callback(lambda _: os.write(wake, bytes([signal.SIGTERM])))
+        while os.read(signals, 1)[0] not in STOPS:
+            pass
     # The close of the cell has stopped the work, resigned, and deleted the registration.
     campaign.result()
 

@@ -1,10 +1,22 @@
 #!/usr/bin/python3
 """The ways in which docs/examples/service.py ends, and what it prints before."""
 
+import contextlib
+import ctypes
+import os
+import pathlib
+import re
 import signal
 import sys
 
 from support import cell, package
+
+
+def accepts_term(thread):
+    with contextlib.suppress(OSError):
+        blocked = re.search(r"SigBlk:\s+(\w+)", pathlib.Path(f"/proc/{thread}/status").read_text())[1]
+        return not int(blocked, 16) & (1 << (signal.SIGTERM - 1))
+    return False
 
 
 class Service(package.WithCell):
@@ -20,6 +32,16 @@ class Service(package.WithCell):
             copy.signal(number)
             self.ends_well(copy)
             self.assertEqual((self.cell.lock("/service/leader"), self.cell.ok("ls", "/service/members")), (None, ""))
+
+    def test_a_term_that_another_thread_receives_ends_it(self):
+        """After a suspension, the first thread that runs receives the pending signal."""
+        copy = self.start("a", "here:1")
+        cell.until(lambda: "checkpoint" in copy.said(), 20, "it leads")
+        pid = copy.process.pid
+        threads = [int(name) for name in os.listdir(f"/proc/{pid}/task")]
+        others = [thread for thread in threads if thread != pid and accepts_term(thread)]
+        self.assertTrue(any(ctypes.CDLL(None).tgkill(pid, thread, signal.SIGTERM) == 0 for thread in others))
+        self.ends_well(copy)
 
     def test_a_forced_resignation_waits_for_the_step_of_work(self):
         source = """
