@@ -264,6 +264,34 @@ class Copies(package.Connected):
         self.assertRaises(coord.Unsupported, own.follow_node, "/aio", print)
         asyncio.run(main())
 
+    def test_under_asyncio_a_cancellation_that_leaves_on_change_is_reported_and_the_calls_go_on(self):
+        failures = []
+
+        async def main():
+            seen, loop = asyncio.Queue(), asyncio.get_running_loop()
+            loop.set_exception_handler(lambda _, context: failures.append(type(context["exception"])))
+
+            async def on_change(state):
+                seen.put_nowait(state.value)
+                never = loop.create_future()
+                if state.value == b"fails in a group":
+                    async with asyncio.TaskGroup() as group:
+                        group.create_task(asyncio.wait_for(never, 0))
+                if state.value == b"is cancelled":
+                    never.cancel()
+                await never
+
+            await own.set("/cancelled", "is cancelled")
+            own.follow_node("/cancelled", on_change)
+            for value in b"is cancelled", b"fails in a group", b"is cancelled", b"runs until the loop ends":
+                await own.set("/cancelled", value)
+                self.assertEqual(await asyncio.wait_for(seen.get(), cell.deadline(10)), value)
+
+        own = coord.aio.Cell(self.cell.endpoints)
+        asyncio.run(main())
+        asyncio.run(own.close())
+        self.assertEqual(failures, [asyncio.CancelledError, ExceptionGroup, asyncio.CancelledError])
+
 
 if __name__ == "__main__":
     cell.main()
