@@ -117,7 +117,6 @@ class ShellWatch(unittest.TestCase):
         self.assertEqual(lines[::2], ["begin present /exec 1"] + ["begin content /exec 1"] * 3 +
                          ["begin deleted /exec 0"])
         self.assertTrue(lines[1].startswith("value v0 end "))
-        # What was overtaken while a command ran has no value, the last has.
         self.assertTrue(lines[7].startswith("value v3 end "))
         revisions = [int(line.split()[-1]) for line in lines[1::2]]
         self.assertEqual(revisions, sorted(set(revisions)))
