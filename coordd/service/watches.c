@@ -42,10 +42,10 @@ AVL_BY_NUMBER(by_id, struct watch, by_id, id)
 
 static struct watched *watched_of(struct service *sv, const struct watch *watch, struct slice path)
 {
-    struct watched_key key = {
-        path,
-        (uint32_t)(watch->content | watch->lock << 1 | watch->subtree << 2 | watch->children << 3),
-        watch->stream->principal};
+    struct watched_key key = {path,
+                              (uint32_t)(watch->content | watch->lock << 1 | watch->subtree << 2 |
+                                         watch->children << 3 | watch->folder << 4),
+                              watch->stream->principal};
     struct avl_node *node = avl_find(&sv->watched, &key, by_path);
     size_t principal_bytes = strlen(key.principal) + 1;
     struct watched *w;
@@ -150,6 +150,8 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->subtree = asked->subtree;
     w->children = asked->children;
     w->value = asked->value;
+    /* The members of a Byzantine cell must send the same events, whatever their versions are. */
+    w->folder = asked->folder && asked->subtree && sv->link_host == NULL;
     w->resumed = asked->resumed;
     w->watched = watched_of(sv, w, slice_of_string(asked->path));
     list_append(w->watched->missed, &w->place);
@@ -260,6 +262,8 @@ bool watches_wants(const struct watch *w, enum state_event_kind kind, struct sli
                  (name.length == 1 || path.data[name.length] == '/');
 
     *ret_kind = (uint32_t)kind;
+    if (below && w->folder && !slice_equal(path_parent(path), name))
+        return false;
     if ((slice_equal(path, name) || (below && w->subtree)) && (lock ? w->lock : w->content))
         return true;
     if (!below || !w->children || (kind != STATE_EVENT_CREATED && kind != STATE_EVENT_DELETED) ||
@@ -283,8 +287,23 @@ bool watches_touches(const struct watch *w, struct slice top)
 {
     struct slice name = slice_of(w->watched->path, w->watched->length);
 
-    return path_within(name, top) || (w->subtree && path_within(top, name)) ||
-           (w->children && slice_equal(path_parent(top), name));
+    return path_within(name, top) || (w->subtree && !w->folder && path_within(top, name)) ||
+           ((w->children || w->folder) && slice_equal(path_parent(top), name));
+}
+
+/* Returns whether the client of a folder's watch may apply an event of `revision` to its copy.
+ * Today's access lists select the events, so a list that changed later may hide a part of that
+ * revision. */
+static bool may_apply(const struct service *sv, const struct watch *w, uint64_t revision,
+                      struct slice value)
+{
+    const struct client_stream *s = w->stream;
+    bool is_window_full =
+        s->folder_bytes_sent - s->folder_bytes_received >= STREAM_FOLDER_WINDOW_BYTES;
+
+    return !(is_window_full && value.length > 0) &&
+           !state_history_acl_changed_since(sv->state, revision) &&
+           acl_allows(sv->state, s->principal, name_of(w->watched), ACL_READ);
 }
 
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
@@ -296,15 +315,24 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
                                .revision = change->revision,
                                .stat = change->stat};
     struct slice path = change->path, content;
+    Coord__V1__FolderStat folder;
     uint64_t generation;
 
     if (path.length != w->watched->length)
         event.path = path;
-    if (w->value &&
+    if ((w->value || w->folder) &&
         (kind == COORD__V1__EVENT__KIND__CREATED || kind == COORD__V1__EVENT__KIND__CONTENT) &&
         state_content(sv->state, path, &content, &generation) && generation == change->revision &&
         !state_history_superseded(sv->state, change->revision, change->index))
         event.value = content;
+    if (w->folder && kind != COORD__V1__EVENT__KIND__RESYNC &&
+        may_apply(sv, w, change->revision, event.value)) {
+        folder = state_folder_stat(sv->state, name_of(w->watched), change->revision);
+        event.folder = &folder;
+        s->folder_bytes_sent += event.value.length;
+    } else if (!w->value) {
+        event.value = slice_of(NULL, 0);
+    }
     budget_spend(&sv->budget, (s->out.length == 0 ? WORK_SEND : WORK_ITEM) +
                                   (event.path.length + event.value.length) / WORK_BYTES);
     streams_event(sv, s, &event);

@@ -193,6 +193,8 @@ void history_add(struct state *s, const struct state_event *events, uint32_t cou
         put_event(past, nth, (uint8_t)events[i].kind, events[i].path);
         past->events[past->events_count - 1].not_elected = events[i].not_elected;
         past->events[past->events_count - 1].was_free = events[i].was_free;
+        if (events[i].kind == STATE_EVENT_ACL)
+            h->acl_revision = s->revision;
     }
     h->bytes += past->bytes;
     h->count++;
@@ -244,6 +246,9 @@ struct past *history_attach(struct history *h, uint64_t first, struct slice valu
     }
     if (h->pieces_count == 0)
         h->floor = first - 1;
+    for (uint32_t i = 0; i < past->events_count; i++)
+        if (past->events[i].kind == STATE_EVENT_ACL)
+            h->acl_revision = first + past->events[i].nth;
     append(h, past);
     return past;
 }
@@ -262,6 +267,11 @@ void history_free_all(struct history *h)
 uint64_t state_history_floor(const struct state *s)
 {
     return s->history.floor;
+}
+
+bool state_history_acl_changed_since(const struct state *s, uint64_t revision)
+{
+    return s->history.acl_revision > revision;
 }
 
 /* The piece that holds it; it is above the floor and not above the cell's. */

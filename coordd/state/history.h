@@ -48,6 +48,7 @@ struct history {
     uint64_t count;       /* revisions */
     uint64_t batch_after; /* the revision before the batch that is being applied */
     uint64_t bytes;
+    uint64_t acl_revision; /* of the last STATE_EVENT_ACL that was added or loaded, or 0 */
     struct timeline times;
 };
 

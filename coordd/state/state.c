@@ -135,6 +135,18 @@ void state_hash_take(const uint8_t bytes[STATE_HASH_BYTES], uint64_t ret[2])
     ret[1] = reader_u64(&r);
 }
 
+Coord__V1__FolderStat state_folder_stat(const struct state *s, struct slice path, uint64_t revision)
+{
+    const struct node *node = node_find(s, path);
+    Coord__V1__FolderStat stat = COORD__V1__FOLDER_STAT__INIT;
+    if (node != NULL && node_modified_revision(node) <= revision) {
+        stat.children_count = (uint32_t)node->children.count;
+        stat.children_generation = node->children_generation;
+        stat.modified_ms = node->modified_ms;
+    }
+    return stat;
+}
+
 bool state_content(const struct state *s, struct slice path, struct slice *ret_content,
                    uint64_t *ret_generation)
 {

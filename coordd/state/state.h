@@ -262,6 +262,11 @@ enum err state_read_as(const struct state *s, const char *principal, const Coord
                        state_lease_left *lease_left, state_delay_left *delay_left, void *context,
                        struct buffer *answer);
 
+/* Returns the fields of a node's Stat that change with its children. All are 0 if the node is
+ * missing, or has changed after `revision`. */
+Coord__V1__FolderStat state_folder_stat(const struct state *s, struct slice path,
+                                        uint64_t revision);
+
 /* The content of a node, borrowed until the next apply, and its generation; false
  * if there is no such node. */
 bool state_content(const struct state *s, struct slice path, struct slice *ret_content,
@@ -380,6 +385,8 @@ bool state_delay_at(const struct state *s, struct slice path, struct state_delay
 /* The history of events: everything later than the floor is there in full. It is
  * part of the state and bounded in bytes (limits.history_bytes). */
 uint64_t state_history_floor(const struct state *s);
+/* Returns whether any access list has changed after `revision`, which is not below the floor. */
+bool state_history_acl_changed_since(const struct state *s, uint64_t revision);
 struct state_past {
     uint64_t revision;
     uint32_t index; /* among those of its revision, from 0 */

@@ -103,7 +103,7 @@ struct client_watch {
     struct list link;     /* in watch_queue or watch_asked; else registered on this link */
     uint64_t id;
     char *path; /* owned */
-    bool content, lock, subtree, children, value;
+    bool content, lock, subtree, children, value, folder;
     bool from_past;      /* the caller knows a revision: what is later comes before the answer */
     bool answered;       /* the first answer came; `kept` if it is not told yet */
     bool started;        /* an event or the answer came: later answers wait for its events */
@@ -208,6 +208,8 @@ struct client_session {
     struct list watch_queue, watch_asked;
     uint32_t lapsed_count; /* watches whose events or RESYNC are late; answers wait for them */
     bool had_lapsed;       /* that count may have fallen in this step */
+    uint64_t folder_bytes_received;  /* on this link, as in coord.v1.SessionRequest */
+    uint64_t folder_bytes_confirmed; /* the last such count that was sent */
 
     int64_t arena_busy_until_ns;
     struct arena arena;         /* what the last step's effects point into */
@@ -376,6 +378,7 @@ struct client_call *client_call_new(enum client_field field, const ProtobufCMess
 void client_wire_begin(struct client_session *s); /* Open or Attach */
 void client_wire_beat(struct client_session *s);  /* where beats_inside says */
 void client_wire_cache(struct client_session *s, const Coord__V1__CacheRequest *m);
+void client_wire_folder_bytes(struct client_session *s);
 /* Adds a Request to the SEND that is being filled. */
 void client_wire_request(struct client_session *s, const uint8_t *body, size_t body_length,
                          uint64_t seq);

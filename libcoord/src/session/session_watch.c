@@ -20,6 +20,10 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
+/* The client confirms the values of folders after this many bytes: a quarter of the server's
+ * window. */
+enum { FOLDER_CONFIRM_BYTES = 32 * 1024 };
+
 AVL_BY_NUMBER(by_id, struct client_watch, node, id)
 
 static struct client_watch *watch_find(const struct client_session *s, uint64_t id)
@@ -91,6 +95,7 @@ void client_watch_add(struct client_session *s, const struct client_event *event
     w->subtree = event->watch->subtree;
     w->children = event->watch->children;
     w->value = event->watch->value;
+    w->folder = event->watch->folder;
     w->seen = event->watch->known_revision;
     w->from_past = w->seen != 0;
     w->owes_resync = w->from_past && w->seen <= s->old_view_revision;
@@ -160,6 +165,7 @@ static void ask(struct client_session *s, struct client_watch *w)
     m.subtree = w->subtree;
     m.children = w->children;
     m.value = w->value;
+    m.folder = w->folder;
     m.known_revision = w->seen;
     m.resumed = w->answered;
     w->floor = w->seen;
@@ -176,6 +182,10 @@ void client_watches_send(struct client_session *s)
     bool coming_back = s->link == CLIENT_LINK_BEGINNING && s->id != 0;
     if (s->link != CLIENT_LINK_ATTACHED && !coming_back)
         return;
+    if (s->folder_bytes_received - s->folder_bytes_confirmed >= FOLDER_CONFIRM_BYTES) {
+        client_wire_folder_bytes(s);
+        s->folder_bytes_confirmed = s->folder_bytes_received;
+    }
     for (struct list *at = s->watch_queue.next, *next; at != &s->watch_queue; at = next) {
         next = at->next;
         struct client_watch *w = container_of(at, struct client_watch, link);
@@ -306,6 +316,8 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         progress(s, event->revision);
         return;
     }
+    if (event->folder != NULL)
+        s->folder_bytes_received += event->value.len;
     struct client_watch *w = watch_find(s, event->watch);
     if (w == NULL || !(w->answered || w->from_past) || is_old(w, event->revision))
         return;
@@ -319,6 +331,7 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
 
 void client_watches_unlinked(struct client_session *s)
 {
+    s->folder_bytes_received = s->folder_bytes_confirmed = 0;
     for (struct avl_node *at = avl_first(&s->watches); at != NULL; at = avl_next(at)) {
         struct client_watch *w = container_of(at, struct client_watch, node);
         w->asked = false;

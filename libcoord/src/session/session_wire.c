@@ -19,6 +19,7 @@ enum {
     FIELD_CACHE = 6,
     FIELD_ANSWERED_ABOVE = 7,
     FIELD_ANSWERED_BELOW = 8,
+    FIELD_FOLDER_BYTES_RECEIVED = 10,
     /* coord.v1.Request */
     FIELD_SEQ = 5,
 };
@@ -153,6 +154,12 @@ void client_wire_cache(struct client_session *s, const Coord__V1__CacheRequest *
     size_t length = coord__v1__cache_request__get_packed_size(m);
     size_t whole = field_length(length);
     field_put(buffer_extend(send_open(s, whole), whole), FIELD_CACHE, &m->base, length);
+}
+
+void client_wire_folder_bytes(struct client_session *s)
+{
+    number_put(send_open(s, 1 + varint_length(s->folder_bytes_received)),
+               FIELD_FOLDER_BYTES_RECEIVED, s->folder_bytes_received);
 }
 
 static uint8_t *request_open(struct client_session *s, size_t body_length, uint64_t seq)
