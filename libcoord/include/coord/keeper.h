@@ -108,6 +108,7 @@ typedef void coord_view_callback(void *context, const coord_view *view);
 /* Follows a node or a folder through every outage. @callback gets the node's value and its direct
  * children with theirs, first as they are and then after each change. The node need not exist.
  * Changes in quick succession may come as one, and a view may be repeated. The latest always comes.
+ * A stat's fields on locks and on grandchildren may be as old as that node's last write.
  *
  * The call returns at once, even if the cell is not running yet. The keeper sets the task up again
  * in each session. It retries every refusal, such as a missing right or the limits of
@@ -152,7 +153,8 @@ COORD_API COORD_MUST_USE coord_error coord_keeper_register(coord_keeper *keeper,
  *
  * Returns COORD_OK if the session is safe, and the task has reported the present state or created
  * its node in that session. Otherwise coord_error_detail() has the reason for:
- *   COORD_ERR_UNAVAILABLE  the keeper has no session, or the task is not set up in it yet.
+ *   COORD_ERR_UNAVAILABLE  the keeper has no session, or the task is not set up in it yet. Or the
+ *                          task has waited half a lease for an update, as under a rate quota.
  *   COORD_ERR_JEOPARDY     the lease was not renewed in time, so changes may be missing.
  *   COORD_ERR_NODE_EXISTS  another node has the path of a registration.
  *   COORD_ERR_PERMISSION   the cell refuses the task. Other refusals are returned likewise.

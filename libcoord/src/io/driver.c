@@ -302,6 +302,8 @@ static void watched(struct coord_session *s, const Coord__V1__Event *event)
     struct coord_watch *w = session_watch(s, event->watch);
     if (w != NULL && w->callback == NULL)
         w->changed = true;
+    else if (w != NULL && w->take != NULL)
+        w->take(w, event);
     else if (w != NULL)
         dispatch_event(&s->client->dispatch, w, event);
 }

@@ -1,66 +1,73 @@
-/* follow.c - coord_keeper_follow: reads a node with its children after each change to one of them.
- *
- * One read shows one revision, so the application never sees half of a transaction. The events
- * carry no values, because the watch also covers deeper nodes. */
-#include <string.h>
-
+/* follow.c - coord_keeper_follow: keeps a copy of a node and its children in each session, and
+ * shows it to the application after each change. The task's update is a read of the whole copy. */
 #include "libcoord/src/keeper/task.h"
+#include "libcoord/src/ops/folder.h"
 
-static bool is_self_or_child(const char *folder, const char *path)
+/* The task may be freed afterwards, unless this is called from a task_take. */
+static void show(coord_task *t, struct folder *f)
 {
-    const char *rest = path + strlen(folder); /* the watch reports only paths that begin so */
-    return strchr(rest[0] == '/' ? rest + 1 : rest, '/') == NULL;
+    const coord_view view = folder_view(f);
+    bool is_new = view.revision != t->revision || t->behind_since_ns != 0;
+    t->revision = view.revision;
+    keeper_task_set_error(t, COORD_OK, "");
+    if (is_new && keeper_task_callback_begin(t)) {
+        t->on_view(t->context, &view);
+        keeper_task_callback_end(t);
+    }
 }
 
-static void on_event(void *context, const coord_event *event)
+/* Applies the events that have arrived. Returns false if the copy needs a read. */
+static bool follow(coord_task *t, struct folder *f)
 {
+    enum folder_state state = folder_update(f);
+    if (state == FOLDER_IS_WHOLE)
+        show(t, f);
+    else
+        keeper_task_fall_behind(t);
+    return state != FOLDER_NEEDS_READ;
+}
+
+/* The callback queue keeps the watch, and with it the copy, until this returns. */
+static void on_change(void *context, const coord_event *event)
+{
+    (void)event;
     coord_task *t = context;
     coord_keeper *k = keeper_enter(t->keeper);
     /* Without a watch, the task has not read yet, or has left this session. */
-    if (t->watch != NULL &&
-        (event->kind == COORD_EVENT_RESYNC || is_self_or_child(t->watch->path, event->path)))
-        keeper_task_changed(t, event);
+    if (t->watch != NULL && t->step != &t->kind->update && !follow(t, t->watch->folder))
+        keeper_task_update(t);
     keeper_leave(k);
 }
 
 static coord_error begin_watch(struct call *c, coord_task *t)
 {
-    return keeper_task_watch(c, t, COORD_WATCH_CONTENT | COORD_WATCH_SUBTREE, on_event);
+    struct folder *f = folder_new();
+    coord_error e = op_folder_watch(c, f, false, on_change, t);
+    folder_unref(f);
+    return e;
 }
 
 static coord_error begin_read(struct call *c, coord_task *t)
 {
-    (void)t;
-    return op_children(c);
+    return op_folder_read(c, t->watch->folder);
 }
 
-static coord_error take_view(coord_task *t, const coord_result *result)
+static coord_error take_read(coord_task *t, const coord_result *result)
 {
-    bool exists = result->error == COORD_OK;
-    if (!exists && result->error != COORD_ERR_NO_NODE)
+    struct folder *f = t->watch->folder;
+    if (result->error != COORD_OK) {
+        (void)folder_update(f); /* so that the next event ends the pause */
         return result->error;
-    const coord_view view = {.size = sizeof view,
-                             .path = t->watch->path,
-                             .revision = result->revision,
-                             .exists = exists,
-                             .stat = result->stat,
-                             .value = exists ? result->content : "",
-                             .length = result->length,
-                             .children = exists ? result->children->entries : NULL,
-                             .children_count = exists ? result->children->count : 0};
-    t->revision = result->revision;
-    keeper_task_set_error(t, COORD_OK, "");
-    if (keeper_task_callback_begin(t)) {
-        t->on_view(t->context, &view);
-        keeper_task_callback_end(t);
     }
+    show(t, f); /* even if it is outdated already, because the next read may be too */
+    t->is_due = !follow(t, f);
     return COORD_OK;
 }
 
 coord_error coord_keeper_follow(coord_keeper *keeper, const char *path,
                                 coord_view_callback *callback, void *context, coord_task **ret_task)
 {
-    static const struct task_kind kind = {.open = {begin_watch}, .update = {begin_read, take_view}};
+    static const struct task_kind kind = {.open = {begin_watch}, .update = {begin_read, take_read}};
     if (callback == NULL)
         return fail_null("callback");
     const coord_task from = {.kind = &kind, .on_view = callback, .context = context};

@@ -23,7 +23,14 @@ static void task_unref(coord_task *t)
 void keeper_task_set_error(coord_task *t, coord_error error, const char *detail)
 {
     t->error = error;
+    t->behind_since_ns = 0;
     (void)snprintf(t->detail, sizeof t->detail, "%s", detail);
+}
+
+void keeper_task_fall_behind(coord_task *t)
+{
+    if (t->behind_since_ns == 0)
+        t->behind_since_ns = now_ns();
 }
 
 /* ---- calls ---- */
@@ -132,6 +139,7 @@ static void advance(coord_task *t)
     } else if (has_session && t->kind->update.begin != NULL &&
                (t->is_due || t->changed_revision > t->revision)) {
         t->is_due = false;
+        keeper_task_fall_behind(t);
         (void)run(t, &t->kind->update);
     }
 }
@@ -168,13 +176,6 @@ static void on_done(void *context, const coord_result *result)
 
 /* ---- for the kinds ---- */
 
-static coord_error watch_opened(struct call *c, coord_error e)
-{
-    if (e != COORD_OK)
-        coord_watch_close(c->result.watch);
-    return e;
-}
-
 coord_error keeper_task_watch(struct call *c, coord_task *t, uint32_t what,
                               coord_watch_callback *callback)
 {
@@ -189,6 +190,13 @@ void keeper_task_changed(coord_task *t, const coord_event *event)
         return;
     t->is_due |= event->kind == COORD_EVENT_RESYNC; /* it may have the revision of the update */
     t->changed_revision = event->revision;
+    end_pause(t);
+    advance(t);
+}
+
+void keeper_task_update(coord_task *t)
+{
+    t->is_due = true;
     end_pause(t);
     advance(t);
 }
@@ -227,11 +235,23 @@ void keeper_tasks_move(coord_keeper *k)
         (void)wake(container_of(at, coord_task, place));
 }
 
+/* The end of the session deletes the node too. But that end is sent only when a cancelled campaign
+ * has its answer, which may wait behind a large message until the process has gone. */
+static void remove_without_waiting(coord_task *t)
+{
+    struct call *c = call_new(NULL, NULL);
+    c->essential = true;
+    coord_error e = call_begin_path(c, t->session, t->path, COORD_FOREVER);
+    (void)call_run(c, e != COORD_OK ? e : t->kind->remove.begin(c, t));
+}
+
 void keeper_tasks_close(coord_keeper *k)
 {
     for (struct list *at; (at = list_first(&k->tasks)) != NULL;) {
         coord_task *t = container_of(at, coord_task, place);
         list_remove(at);
+        if (t->instance != 0)
+            remove_without_waiting(t);
         t->is_closed = true;
         if (!wake(t))
             advance(t);
@@ -280,6 +300,20 @@ coord_error keeper_task_start(coord_keeper *k, const char *path, const coord_tas
     return e;
 }
 
+/* The library repeats a throttled read for ever, so only the time shows that a task is stale. Half
+ * a lease leaves the application time to learn of it within one. */
+static bool is_late(const coord_task *t)
+{
+    int64_t since_ns =
+        t->observer != NULL ? observer_behind_since_ns(t->observer) : t->behind_since_ns;
+    if (since_ns == 0)
+        return false;
+    pthread_mutex_lock(&t->session->mutex);
+    int64_t lease_ns = ms_to_ns(client_session_ttl_ms(t->session->pure));
+    pthread_mutex_unlock(&t->session->mutex);
+    return now_ns() - since_ns > lease_ns / 2;
+}
+
 static coord_error error_of(const coord_task *t)
 {
     coord_keeper *k = t->keeper;
@@ -292,6 +326,10 @@ static coord_error error_of(const coord_task *t)
         return fail(COORD_ERR_JEOPARDY, "the session's lease was not renewed in time");
     if (t->session != k->current)
         return fail(COORD_ERR_UNAVAILABLE, "it is not set up in this session yet");
+    if (t->error == COORD_OK && is_late(t))
+        return fail(
+            COORD_ERR_UNAVAILABLE,
+            "its update has waited for half a lease; the cell may be throttling this client");
     detail_clear();
     return t->error == COORD_OK ? COORD_OK : fail(t->error, "%s", t->detail);
 }

@@ -51,6 +51,7 @@ struct coord_task {
     bool is_due;               /* it needs an update, whatever the two revisions say */
     uint64_t revision;         /* of the last update */
     uint64_t changed_revision; /* of the last event that calls for an update */
+    int64_t behind_since_ns;   /* since when it has waited for an update, or 0 */
     uint64_t instance;         /* of the node that it has created, or 0 */
 
     /* These belong to the kind. */
@@ -72,6 +73,11 @@ coord_error keeper_task_watch(struct call *c, coord_task *t, uint32_t what,
                               coord_watch_callback *callback);
 /* Asks for an update, unless the last one covers the event. The task may be freed afterwards. */
 void keeper_task_changed(coord_task *t, const coord_event *event);
+/* Asks for an update in any case. The task may be freed afterwards. */
+void keeper_task_update(coord_task *t);
+/* Records that the task waits for the cell from now on, unless it waits already. */
+void keeper_task_fall_behind(coord_task *t);
+/* Records the outcome of an update, and ends that wait. */
 void keeper_task_set_error(coord_task *t, coord_error error, const char *detail);
 /* These two surround each callback of the application, and release the mutex for it. The first
  * returns false if no callback may run. The task may be freed after the second, unless it is called

@@ -139,6 +139,15 @@ struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_c
 coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision);
 /* Makes sure that the callback runs, if only with a DISPATCH_EVENT_BEGIN. */
 void watch_prompt(struct coord_watch *w);
+/* Does the same within a step of the session, which wakes the callback queue afterwards. */
+void watch_queue_prompt(struct coord_watch *w);
+/* The last step of a call that opens c->result.watch. It closes the watch after an error. */
+coord_error watch_opened(struct call *c, coord_error e);
+/* These two do the work of folder_watch_async and folder_read_async (folder.h) for a call that has
+ * begun in the session. The first needs c->path. */
+coord_error op_folder_watch(struct call *c, struct folder *f, bool with_locks,
+                            coord_watch_callback *callback, void *context);
+coord_error op_folder_read(struct call *c, struct folder *f);
 /* Reads the present state and registers c->result.watch from there. */
 coord_error present_open(struct call *c);
 void present_free(struct present *p);
@@ -146,5 +155,7 @@ void present_free(struct present *p);
  * also comes if nobody leads. */
 coord_error op_observe(struct call *c, coord_leader_callback *callback, void *context,
                        bool reports_vacancy);
+/* Returns since when the observer has been reading to learn who leads, or 0. It takes no mutex. */
+int64_t observer_behind_since_ns(const coord_observer *o);
 
 #endif

@@ -3,12 +3,14 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/ops/folder.h"
 #include "libcoord/src/ops/ops.h"
 
 void watch_unref(struct coord_watch *w)
 {
     if (w == NULL || atomic_fetch_sub(&w->references, 1) != 1)
         return;
+    folder_unref(w->folder);
     session_unref(w->session);
     present_free(w->present);
     free(w->path);
@@ -44,19 +46,25 @@ coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_
     m.children = (w->what & COORD_WATCH_CHILDREN) != 0;
     m.subtree = (w->what & COORD_WATCH_SUBTREE) != 0;
     m.value = (w->what & COORD_WATCH_VALUE) != 0;
+    m.folder = w->folder != NULL;
     m.known_revision = from_revision;
     return call_watch(c, &m, take_any_stat);
+}
+
+void watch_queue_prompt(struct coord_watch *w)
+{
+    Coord__V1__Event event = COORD__V1__EVENT__INIT;
+    event.kind = (Coord__V1__Event__Kind)DISPATCH_EVENT_BEGIN;
+    event.revision = UINT64_MAX; /* no RESYNC covers it */
+    dispatch_event(&w->session->client->dispatch, w, &event);
 }
 
 void watch_prompt(struct coord_watch *w)
 {
     struct coord_session *s = w->session;
-    Coord__V1__Event event = COORD__V1__EVENT__INIT;
-    event.kind = (Coord__V1__Event__Kind)DISPATCH_EVENT_BEGIN;
-    event.revision = UINT64_MAX; /* no RESYNC covers it */
     pthread_mutex_lock(&s->mutex);
     if (!s->closed) {
-        dispatch_event(&s->client->dispatch, w, &event);
+        watch_queue_prompt(w);
         dispatch_wake(&s->client->dispatch);
     }
     pthread_mutex_unlock(&s->mutex);
@@ -80,7 +88,7 @@ static coord_error check(const coord_watch_options *o)
     return COORD_OK;
 }
 
-static coord_error opened(struct call *c, coord_error e)
+coord_error watch_opened(struct call *c, coord_error e)
 {
     if (e != COORD_OK)
         coord_watch_close(c->result.watch);
@@ -100,7 +108,7 @@ static coord_error open_watch(struct call *c, coord_session *session, const char
     struct coord_watch *w = watch_new(c, options->what, callback, context);
     w->in_full = in_full;
     c->result.watch = w;
-    call_then(c, opened);
+    call_then(c, watch_opened);
     if ((w->what & COORD_WATCH_PRESENT) != 0)
         return present_open(c);
     return watch_register(c, w, options->from_revision);

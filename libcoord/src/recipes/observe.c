@@ -50,6 +50,7 @@ struct coord_observer {
     bool led;            /* told that somebody leads */
     bool missed;         /* since then leaders may have come and gone */
     bool reading;        /* the present */
+    atomic_int_fast64_t behind_since_ns; /* the start of the first of successive reads, or 0 */
 };
 
 static void observer_unref(struct coord_observer *o)
@@ -70,6 +71,7 @@ static void tell(struct coord_observer *o, coord_leadership *leadership)
     leadership->size = sizeof *leadership;
     leadership->missed = o->missed;
     o->missed = false;
+    atomic_store(&o->behind_since_ns, 0); /* the callback may ask whether it is current */
     o->led = leadership->sequencer != NULL;
     if (!o->closed && !dispatch_is_stopped(&o->session->client->dispatch))
         o->callback(o->context, leadership);
@@ -154,6 +156,17 @@ static void begin(struct coord_observer *o)
 static void on_read(void *context, const coord_result *result);
 static void on_holder(void *context, const coord_result *result);
 
+static void note_reading(struct coord_observer *o)
+{
+    if (!o->reading || atomic_load(&o->behind_since_ns) == 0)
+        atomic_store(&o->behind_since_ns, o->reading ? now_ns() : 0);
+}
+
+int64_t observer_behind_since_ns(const coord_observer *o)
+{
+    return atomic_load(&o->behind_since_ns);
+}
+
 /* Refused only if the session is at its end. */
 static void read_present(struct coord_observer *o)
 {
@@ -221,6 +234,7 @@ static void on_read(void *context, const coord_result *result)
         tell_denied(o);
     else if (!is_over(result))
         read_present(o);
+    note_reading(o);
     pthread_mutex_unlock(&o->mutex);
     observer_unref(o);
 }
@@ -238,6 +252,7 @@ static void on_holder(void *context, const coord_result *result)
     forget_present(o);
     if (!known && !is_over(result))
         read_present(o);
+    note_reading(o);
     pthread_mutex_unlock(&o->mutex);
     observer_unref(o);
 }
@@ -314,6 +329,7 @@ static void on_event(void *context, const coord_event *event)
     if ((int)event->kind != DISPATCH_EVENT_BEGIN)
         take_event(o, event);
     read_present(o);
+    note_reading(o);
     pthread_mutex_unlock(&o->mutex);
     observer_unref(o);
 }
