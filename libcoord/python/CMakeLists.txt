@@ -12,7 +12,7 @@ endif()
 set(site ${PROJECT_BINARY_DIR}/python)
 set(assemble ${PROJECT_SOURCE_DIR}/tools/wheel/wheels.py)
 file(GLOB sources CONFIGURE_DEPENDS coord/*.py coord/*.pyi coord/py.typed)
-file(GLOB headers ../include/coord/*.h mailbox.h)
+file(GLOB headers ../include/coord/*.h ../src/ops/folder.h mailbox.h)
 add_custom_command(OUTPUT native.stamp BYPRODUCTS native.c
     COMMAND ${COORD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/generate.py native.c
     COMMAND ${COORD_PYTHON} -B ${assemble} ${site}

@@ -1,4 +1,4 @@
-"""Writes the C source of coord._native, from libcoord's headers and mailbox.h.
+"""Writes the C source of coord._native, from libcoord's headers, folder.h and mailbox.h.
 
     generate.py FILE
 
@@ -14,10 +14,11 @@ import sys
 import cffi
 
 HERE = pathlib.Path(__file__).resolve().parent
-HEADERS = ("coord.h", "acl.h", "admin.h", "keep.h", "once.h", "quota.h", "recipes.h", "zookeeper.h")
+HEADERS = ("coord.h", "acl.h", "admin.h", "keep.h", "keeper.h", "once.h", "quota.h", "recipes.h", "zookeeper.h")
 LIMITS = "#define COORD_KEEP_MS_MAX ...\n#define COORD_NOTE_BYTES_MAX ...\n"
 # No thread of the library needs the GIL, so a short call keeps it. Getting it back could take 5 ms.
 PREAMBLE = """#include "mailbox.h"
+#include "../src/ops/folder.h"
 #undef Py_BEGIN_ALLOW_THREADS
 #undef Py_END_ALLOW_THREADS
 #define Py_BEGIN_ALLOW_THREADS
@@ -35,6 +36,7 @@ def declarations(header: str, used: set[str]) -> str:
 
 def main() -> None:
     header = "".join((HERE.parent / "include/coord" / name).read_text("utf-8") for name in HEADERS)
+    header += (HERE.parent / "src/ops/folder.h").read_text("utf-8")
     header += re.sub(r"void (post_\w+)", r"static void (*const \1)",  # callbacks are passed, not called
                      (HERE / "mailbox.h").read_text("utf-8"))
     package = "".join(path.read_text("utf-8") for path in HERE.glob("coord/*.py"))

@@ -11,6 +11,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/thread.h"
+#include "libcoord/src/ops/ops.h"
 #include "libcoord/src/witness/witness.h"
 
 struct mailbox {
@@ -201,6 +202,15 @@ struct letter *mailbox_take(void *box)
     }
     leave();
     return letter;
+}
+
+int64_t mailbox_observer_behind_ms(void *box)
+{
+    const struct mailbox *m = enter(box);
+    const coord_observer *o = m == NULL || m->first == NULL ? NULL : m->first->result.observer;
+    int64_t since_ns = o == NULL ? 0 : observer_behind_since_ns(o);
+    leave();
+    return since_ns == 0 ? 0 : (now_ns() - since_ns) / ms_to_ns(1);
 }
 
 /* ---- waiting ---- */

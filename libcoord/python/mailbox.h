@@ -70,6 +70,10 @@ uint64_t mailbox_witness_flag(void);
 /* Starts a witness for the session, unless it has one or is NULL. */
 void mailbox_witness_start(coord_session *session, bool awaits_orphans);
 
+/* Returns for how long the observer in the oldest letter has been reading to learn who leads, or 0.
+ */
+int64_t mailbox_observer_behind_ms(void *box);
+
 /* Checks a path and a value as a call would. It needs no session. */
 coord_error mailbox_check_arguments(coord_client *client, const char *path, const char *value,
                                     size_t length);

@@ -1,16 +1,16 @@
 """The copies of Cell.follow_node and Cell.follow_leader, and the calls of their `on_change`."""
 
 import dataclasses
-import re
 import types
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from . import _background, errors
-from ._feeds import Events, Leaders, Queue
+from ._connection import ignore
+from ._feeds import Leaders, Queue, Source
 from ._following import Followed, Follower
 from ._native import ffi, lib
-from ._values import Event, Leader, NodeState, bytes_of, c_text, text_of
+from ._values import Leader, NodeState, bytes_of, c_text, text_of
 from ._waiting import mutex, process
 
 if TYPE_CHECKING:
@@ -23,45 +23,64 @@ COPIES_MAX = 512  # of one Cell; a further call raises Quota
 _MISSING = NodeState(None, types.MappingProxyType({}))
 
 
-def _state_of(result: Any) -> NodeState:
-    entries = (result.children.entries[i] for i in range(result.children.count))
+def _state_of(view: Any) -> NodeState:
+    if not view.exists:
+        return _MISSING
+    entries = view.children[0 : view.children_count] if view.children_count else ()
     children = {text_of(child.name): bytes_of(child.content, child.length) for child in entries}
-    return NodeState(bytes_of(result.content, result.length), types.MappingProxyType(children))
+    return NodeState(bytes_of(view.value, view.length), types.MappingProxyType(children))
+
+
+@dataclasses.dataclass
+class _FolderChanges(Source[None]):
+    """The watch of a folder's copy in the library. A letter only says that the copy has events to apply."""
+
+    path: bytes
+    folder: Any
+
+    def start(self, session: Any, again: bool, *rest: object) -> Any:
+        return lib.folder_watch_async(self.folder, session, self.path, False, lib.post_event, *rest)
+
+    def preface(self, result: Any, first: Any, again: bool) -> list[None]:
+        return []
 
 
 class NodeFollower(Follower[NodeState]):
-    """Reads the node with its children again after their events. A copy that applied each event instead would
-    show half of a transaction."""
+    """Publishes the views of the library's copy, which reads the node with its children once and applies events."""
 
     subject = "node"
 
-    async def _follow(self, watch: Queue[Event]) -> None:
-        what = lib.COORD_WATCH_CONTENT | lib.COORD_WATCH_SUBTREE
-        await watch.open(_background.wait, None, Events(self.path, what, 0), False)
-        levels = re.sub(rb"^/ls/[^/]+", b"", self.path).rstrip(b"/").count(b"/")
-        while not (watch.is_sealed or self.is_stopped):
-            is_due = not self.is_read
-            while letter := watch.take():
-                is_deeper = ffi.string(letter.event.path).count(b"/") > levels + 1
-                is_due = is_due or letter.event.kind == lib.COORD_EVENT_RESYNC or not is_deeper
-            if is_due:
-                self._publish(await self._read())
-            await _background.wait(watch, None)
+    async def _follow(self, watch: Queue[None]) -> None:
+        with ffi.gc(lib.folder_new(), lib.folder_unref) as folder:
+            await watch.open(_background.wait, None, _FolderChanges(self.path, folder), False)
+            revision = None
+            while not (watch.is_sealed or self.is_stopped):
+                while watch.take():
+                    pass
+                state = lib.folder_update(folder)
+                if state != lib.FOLDER_IS_WHOLE:
+                    self._fall_behind()
+                if state == lib.FOLDER_NEEDS_READ:
+                    await self._read(folder)
+                    revision = None
+                if state != lib.FOLDER_AWAITS_EVENT and (view := lib.folder_view(folder)).revision != revision:
+                    revision = view.revision
+                    self._publish(_state_of(view))
+                if state != lib.FOLDER_NEEDS_READ:
+                    await _background.wait(watch, None)
 
-    async def _read(self) -> NodeState:
-        try:
-            return await self.connection.call(
-                _background.wait,
-                None,
-                lambda session, *rest: lib.coord_children_get_async(session, self.path, *rest),
-                _state_of,
-            )
-        except errors.NoNode:
-            return _MISSING
+    async def _read(self, folder: Any) -> None:
+        await self.connection.call(
+            _background.wait, None, lambda session, *rest: lib.folder_read_async(folder, *rest), ignore
+        )
 
 
 class LeaderFollower(Follower[Leader | None]):
     subject = "leader"
+
+    def _behind_s(self) -> float:
+        watch = self.watch
+        return 0.0 if watch is None else watch.observer_behind_s()
 
     async def _follow(self, watch: Queue[Leader | None]) -> None:
         source = Leaders(self.path)

@@ -113,6 +113,10 @@ class Queue(Mailbox, Generic[T]):
             self.connection.handles.add(self)
         self.review()
 
+    def observer_behind_s(self) -> float:
+        """Returns for how long its observer has been reading to learn who leads."""
+        return 0.0 if self._call is None else float(lib.mailbox_observer_behind_ms(self._call.name)) / 1000
+
     def has_expired(self) -> bool:
         return self.session_id != self.connection.session_id()
 

@@ -2,6 +2,7 @@
 
 import copy
 import logging
+import time
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from . import _background, errors
@@ -27,6 +28,7 @@ class Follower(Generic[T]):
         self.connection, self.path, self.known = connection, path, known
         self.watch: Queue[Any] | None = None
         self.is_read = False  # `known` was read after `watch` had opened
+        self.behind_since: float | None = None  # when it began to wait for a state that it knows to be newer
         self.error: errors.Error | None = None  # why the cell has refused the last attempt
         self.settled = Mailbox()  # sealed when there is a value or an error, or the job has ended
         self.changed = Mailbox()  # sealed and replaced when `known` changes, and sealed at the end
@@ -36,7 +38,17 @@ class Follower(Generic[T]):
     def is_current(self) -> bool:
         watch = self.watch
         is_watched = watch is not None and not (watch.is_sealed or watch.has_expired())
-        return is_watched and self.is_read and self.connection.state() == SessionState.SAFE
+        # A throttled read is repeated for ever, so only the time shows that the copy is stale.
+        is_late = self._behind_s() > self.connection.settings.ttl / 2
+        return is_watched and self.is_read and not is_late and self.connection.state() == SessionState.SAFE
+
+    def _behind_s(self) -> float:
+        since = self.behind_since
+        return 0.0 if since is None else time.monotonic() - since
+
+    def _fall_behind(self) -> None:
+        if self.behind_since is None:
+            self.behind_since = time.monotonic()
 
     @property
     def is_over(self) -> bool:
@@ -89,7 +101,7 @@ class Follower(Generic[T]):
 
     def _publish(self, state: T) -> None:
         is_news = self.known != (state,)
-        self.known, self.error, self.is_read = (state,), None, True
+        self.known, self.error, self.is_read, self.behind_since = (state,), None, True, None
         self.settled.seal()
         if is_news:
             changed, self.changed = self.changed, Mailbox()
@@ -115,7 +127,7 @@ class Followed(Generic[T]):
 
     @property
     def current(self) -> bool:
-        """Whether this process has read the value, watches its node, and has a safe session."""
+        """Whether this process has the value, watches its node, has a safe session, and awaits no overdue read."""
         return self._own().is_current
 
     @property

@@ -32,6 +32,7 @@ class Keeping:
         self.written: bytes | None = None
         self.session_id = self.instance = 0  # of what was written
         self.deleted = 0  # the revision of the last deletion
+        self.deleted_early = 0  # the instance that the close has deleted
         self.watch: Queue[Event] | None = None
         self.pause = Mailbox()  # what the job waits for; it may be the watch
         self.error: errors.Error | None = None
@@ -57,7 +58,9 @@ class Keeping:
             return settled
 
     def review(self) -> None:
-        """Wakes the job."""
+        """Wakes the job. At the close, it deletes the node before the session can end."""
+        if self.connection.closed:
+            self._delete_early()
         lib.mailbox_post(self.pause.name, lib.letter_new())
 
     def present(self) -> bytes | None:
@@ -101,9 +104,14 @@ class Keeping:
             except errors.Error as error:
                 self._report(error, "a registration has failed")
                 await self._retry_later(wanted, error, RETRY_S)
-        if self.instance:
-            self.connection.delete_early(self.path, self.instance)
+        self._delete_early()
         self._give_up()
+
+    def _delete_early(self) -> None:
+        with mutex:
+            if self.runs and self.instance != self.deleted_early and not self.connection.inherited:
+                self.deleted_early = self.instance
+                self.connection.delete_early(self.path, self.instance)
 
     def _report(self, error: errors.Error, what: str) -> None:
         errors.name_subject(error, self.path)

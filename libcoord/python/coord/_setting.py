@@ -35,6 +35,7 @@ class _ValueFollower(Follower[bytes | None]):
         while not (watch.is_sealed or self.is_stopped):
             while watch.take():
                 pass
+            self._fall_behind()
             value = await self._read()
             self.for_children.write(value)
             self._publish(value)
