@@ -1,22 +1,24 @@
 /* reads.c - GET of a node, its children or its leader, which may wait for a change.
  *
  * A request that waits opens its watch before it reads, and reads again after each event and at the
- * end of its wait. So it misses no latest version, and every answer rests on a fresh read. */
+ * end of its wait. So it misses no latest version, and every answer rests on a fresh read. Requests
+ * that wait for the same children share the watch and the reads (folders.h). */
 #define _GNU_SOURCE
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "libcoord/base/hash.h"
-#include "tools/gateway/gateway.h"
+#include "tools/gateway/folders.h"
 
 struct reading {
     struct cell_call call;
     struct list link;
     struct exchange *x;
-    size_t *count;      /* the gateway's counter that includes it */
-    coord_watch *watch; /* owned */
-    struct wakeup end;  /* of the wait */
+    size_t *count;               /* the gateway's counter that includes it */
+    coord_watch *watch;          /* owned */
+    struct wakeup end;           /* of the wait */
+    struct folder_reader shared; /* takes the place of `call` and `watch` once it has joined */
     bool waits;
     bool is_calling, is_opening;
     bool is_outdated; /* it was woken since the call started */
@@ -122,6 +124,12 @@ static bool answer(struct exchange *x, const coord_result *r, bool waits)
 
 static void wake(struct reading *g)
 {
+    if (g->waits && g->x->request.operation == OP_CHILDREN && g->shared.folder == NULL)
+        folders_join(&g->shared, g->x->request.path);
+    if (g->shared.folder != NULL) {
+        folders_ask(&g->shared);
+        return;
+    }
     g->is_outdated = true;
     if (!g->is_calling)
         calls_submit(&g->call);
@@ -148,8 +156,7 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     g->is_outdated = false;
     g->is_opening = g->waits && g->watch == NULL;
     if (g->is_opening) {
-        uint32_t what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0) |
-                        (q->operation == OP_CHILDREN ? COORD_WATCH_SUBTREE : 0);
+        uint32_t what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0);
         return coord_watch_open_async(session, q->path, what, on_event, deadline_ms, calls_done,
                                       call);
     }
@@ -158,6 +165,23 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     if (q->operation == OP_CHILDREN)
         return coord_children_get_async(session, q->path, deadline_ms, calls_done, call);
     return coord_get_async(session, q->path, deadline_ms, calls_done, call);
+}
+
+static void finish(struct reading *g)
+{
+    folders_leave(&g->shared);
+    coord_watch_close(g->watch);
+    wakeup_cancel(&g->end);
+    list_remove(&g->link);
+    --*g->count;
+    free(g);
+}
+
+static void on_children(struct folder_reader *reader, const coord_result *r)
+{
+    struct reading *g = container_of(reader, struct reading, shared);
+    if (answer(g->x, r, g->waits))
+        finish(g);
 }
 
 static void done(struct cell_call *call, const coord_result *r)
@@ -169,12 +193,10 @@ static void done(struct cell_call *call, const coord_result *r)
         wake(g);
     } else if (r->error == COORD_ERR_EXPIRED && calls_trouble() != NULL) {
         wake(g); /* in the next session */
+    } else if (g->is_opening && r->error == COORD_ERR_QUOTA && folders_drop_idle()) {
+        wake(g);
     } else if (answer(g->x, r, g->waits)) {
-        coord_watch_close(g->watch);
-        wakeup_cancel(&g->end);
-        list_remove(&g->link);
-        --*g->count;
-        free(g);
+        finish(g);
     } else if (g->is_outdated) {
         wake(g);
     }
@@ -185,6 +207,7 @@ void reads_serve(struct exchange *x)
     const struct request *q = &x->request;
     struct reading *g = check_malloc(sizeof(*g));
     *g = (struct reading){.call = {.start = start, .done = done}, .x = x, .waits = q->wait_ms > 0};
+    g->shared.answer = on_children;
     g->count = g->waits ? &gateway.watchers_count : &gateway.calls_count;
     ++*g->count;
     list_init(&g->link);
@@ -199,6 +222,7 @@ void reads_serve(struct exchange *x)
 
 void reads_restart(void)
 {
+    folders_drop_all();
     for (struct list *at = readings.next; at != &readings; at = at->next) {
         struct reading *g = container_of(at, struct reading, link);
         coord_watch_close(g->watch);

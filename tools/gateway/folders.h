@@ -1,0 +1,35 @@
+/* folders.h - the copies of folders that waiting requests for children share.
+ *
+ * A copy is read once, and then follows the events of one watch. Before it answers a request, a
+ * small read of the folder's stat confirms it: that read is linearizable, and its answer follows
+ * all earlier events. */
+#ifndef GATEWAY_FOLDERS_H
+#define GATEWAY_FOLDERS_H
+
+#include "tools/gateway/gateway.h"
+
+/* One request's share of a copy. */
+struct folder_reader {
+    /* Gets a result like that of coord_children_get_async, after folders_ask and after each change.
+     * It may call folders_leave for this reader. */
+    void (*answer)(struct folder_reader *reader, const coord_result *r);
+
+    struct shared_folder *folder; /* borrowed until folders_leave; NULL if it has not joined */
+    struct list link;             /* in the folder's `asking` or `resting` */
+    uint64_t asked;               /* the number of its last question; 0 while it rests */
+    int64_t due_ms;               /* the deadline of its oldest open question */
+};
+
+void folders_join(struct folder_reader *reader, const char *path);
+/* Has `answer` called within the gateway's deadline, after a read that begins later than this call.
+ * It is never called inside this function. */
+void folders_ask(struct folder_reader *reader);
+/* Does nothing if the reader has not joined. */
+void folders_leave(struct folder_reader *reader);
+/* Drops the copies that have no reader, and with them their watches. Returns false if there were
+ * none. */
+bool folders_drop_idle(void);
+/* Drops all copies. Their readers leave, and get no answer. */
+void folders_drop_all(void);
+
+#endif
