@@ -270,6 +270,14 @@ class Rules(Scene):
         cell.until(lambda: len(self.proxy.exchanges) > known + 2 or call.events("warned"), 20, "renewals go on")
         call.order("return").result()
 
+    def test_a_watch_of_children_fails_when_the_folder_outgrows_one_answer(self):
+        self.cell.ok("mkdir", "-p", self.path)
+        call = self.call("children", watch=True)
+        call.event("value")
+        for number in range(9):
+            self.cell.ok("put", f"{self.path}/{number}", "-", input="x" * (256 << 10))
+        self.assertEqual(call.error(), "TOO_LARGE")
+
     def test_6_a_watch_ends_with_the_latest_value(self):
         self.own_cell()
         call = self.call("get", watch=True)

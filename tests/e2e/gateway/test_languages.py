@@ -21,6 +21,7 @@ class Page(manual.Page):
         self.follow("Kept locks")
         self.assertEqual(self.cell.json("locks", "/")["locks"], [])
         self.follow("Register a service")
+        self.assertTrue(self.cell.json("stat", "/services/api/one")["transient"])
 
 
 @cell.full_only
