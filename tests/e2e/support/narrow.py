@@ -5,7 +5,8 @@ before it. What members say to each other and what clients say goes through thes
 carries as much as was last told by narrow(), in each direction.
 
     narrow.py PORT:PORT...    is the proxies: a line of its input is bytes a second (0 for no bound),
-                              and a delay in milliseconds
+                              a delay in milliseconds, and bytes a second on the way to the callers.
+                              It answers an empty line with the bytes that it has carried that way
 """
 
 import asyncio
@@ -20,18 +21,19 @@ SOCKET_BYTES = 32768  # little waits in the kernel, as on a link that is narrow 
 class Link:
     """One direction of a connection."""
 
-    rate = delay_ms = 0  # of all
+    rate = delay_ms = back_rate = back_bytes = 0  # of all
 
-    def __init__(self):
-        self.free_at = 0.0
+    def __init__(self, is_back):
+        self.free_at, self.is_back = 0.0, is_back
 
     async def carry(self, count):
         """Returns when so many bytes have gone."""
-        now = time.monotonic()
-        if Link.rate == 0:
+        now, rate = time.monotonic(), Link.back_rate if self.is_back else Link.rate
+        Link.back_bytes += count * self.is_back
+        if rate == 0:
             self.free_at = now
             return
-        self.free_at = max(self.free_at, now) + count / Link.rate
+        self.free_at = max(self.free_at, now) + count / rate
         await asyncio.sleep(self.free_at - now)
 
 
@@ -43,8 +45,8 @@ def arrive(action, *arguments):
         action(*arguments)
 
 
-async def pump(reader, writer):
-    link = Link()
+async def pump(reader, writer, is_back=False):
+    link = Link(is_back)
     try:
         while data := await reader.read(CHUNK_BYTES):
             await link.carry(len(data))
@@ -73,7 +75,7 @@ async def serve(known, real):
             return
         keep_little(writer)
         keep_little(inner_writer)
-        await asyncio.gather(pump(reader, inner_writer), pump(inner_reader, writer))
+        await asyncio.gather(pump(reader, inner_writer), pump(inner_reader, writer, is_back=True))
     await asyncio.start_server(accept, "127.0.0.1", known, limit=CHUNK_BYTES)
 
 
@@ -85,7 +87,10 @@ async def main(pairs):
     await asyncio.get_running_loop().connect_read_pipe(
         lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
     while line := await lines.readline():
-        Link.rate, Link.delay_ms = map(int, line.split())
+        if line.strip():
+            Link.rate, Link.delay_ms, Link.back_rate = map(int, line.split())
+        else:
+            print(Link.back_bytes, flush=True)
 
 
 if __name__ == "__main__":
@@ -105,9 +110,20 @@ else:
             self.proxies = cell.Running([sys.executable, __file__, *pairs], stdin=subprocess.PIPE)
             self.proxies.line()
 
-        def narrow(self, bytes_a_second, delay_ms=0):
-            self.proxies.process.stdin.write(f"{bytes_a_second} {delay_ms}\n".encode())
+        def _tell(self, line):
+            self.proxies.process.stdin.write(f"{line}\n".encode())
             self.proxies.process.stdin.flush()
+
+        def narrow(self, bytes_a_second, delay_ms=0):
+            self._tell(f"{bytes_a_second} {delay_ms} {bytes_a_second}")
+
+        def narrow_to_clients(self, bytes_a_second):
+            self._tell(f"0 0 {bytes_a_second}")
+
+        def carried_to_clients(self):
+            count = len(self.proxies.lines())
+            self._tell("")
+            return int(self.proxies.line(count))
 
         def start(self):
             for server in self.servers:
