@@ -11,3 +11,8 @@ set_target_properties(crowd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY
 add_executable(watching-holders watching_holders.c)
 target_link_libraries(watching-holders PRIVATE coord_flags coord_shared Threads::Threads)
 set_target_properties(watching-holders PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
+# The fleet of tests/bench/followers, with the same choice of a library.
+add_executable(copies copies.c)
+target_link_libraries(copies PRIVATE coord_flags coord_shared Threads::Threads)
+set_target_properties(copies PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)

@@ -65,6 +65,7 @@ var workloads = map[string]func(){
 	"sessions":                    func() { idleSessions(100, 2000) },
 	"sessions-2000conns":          func() { idleSessions(countOr(2000), 2000) },
 	"rss-100k":                    func() { makeKeys(100000) },
+	"copies":                      copies,
 	"fill":                        fill,
 	"rss":                         memoryNow,
 }
