@@ -14,6 +14,8 @@ NUMBERS = itertools.count()
 
 
 class Watching(unittest.TestCase):
+    cell: "cell.Cell"
+
     def begin(self, *arguments, command=SHOW):
         return self.enterContext(self.cell.begin("watch", *arguments, "--exec", command))
 

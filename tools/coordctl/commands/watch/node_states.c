@@ -169,7 +169,7 @@ static bool look_up(const struct node_states *s, const struct record *event, siz
                         k->state.generation == event->stat.content_generation;
     if (!is_unchanged && find_in_events(s, event, next, ret))
         return true;
-    if (!is_unchanged && !is_answer_for(k, event))
+    if (k == NULL || !(is_unchanged || is_answer_for(k, event)))
         return false;
     *ret = k->state;
     return true;
