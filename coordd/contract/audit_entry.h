@@ -1,6 +1,6 @@
 /* audit_entry.h - one entry of the audit log, as EFFECT_AUDIT carries it.
  *
- * The bytes are strings with a NUL behind each: the event, then keys and values in turn. They are
+ * An entry is a series of NUL-terminated strings: the event, then keys and values in turn. They are
  * not escaped. Pure. */
 #ifndef COORD_CONTRACT_AUDIT_ENTRY_H
 #define COORD_CONTRACT_AUDIT_ENTRY_H
@@ -13,12 +13,13 @@ enum audit_class {
     AUDIT_CLASS_REFUSAL, /* anybody can cause it, so it is coalesced and rate limited */
 };
 
-/* Underscores in the event become dashes. */
+/* Begins an entry whose event is `prefix` followed by `event`. Underscores in `event` become
+ * dashes. */
 struct buffer audit_entry_begin(const char *prefix, const char *event, const char *who);
-/* An empty value is left out. */
+/* Appends a key and its value, unless the value is NULL or empty. */
 void audit_entry_text(struct buffer *entry, const char *key, const char *value);
 void audit_entry_number(struct buffer *entry, const char *key, uint64_t value);
-/* Adds the effect and releases the entry. */
+/* Adds the entry to `out` as an EFFECT_AUDIT, and releases the entry. */
 void audit_entry_end(struct buffer *entry, enum audit_class class, struct effects *out);
 
 #endif

@@ -127,7 +127,8 @@ void cell_encode(const struct cell_config *c, struct buffer *bytes)
     put_seats(c, bytes);
 }
 
-/* `text` is zeroed. */
+/* Reads a string into `text`, which the caller has zeroed. Returns false if the string is too long
+ * or contains a NUL. */
 static bool take_text(struct reader *r, char *text, size_t length_max)
 {
     struct slice s = reader_slice(r);

@@ -11,7 +11,7 @@
 #include "libcoord/base/bytes.h"
 
 enum {
-    CELL_MEMBERS_MAX = 16, /* of all roles together */
+    CELL_MEMBERS_MAX = 16, /* members of all roles together */
     CELL_ID_MAX = 65535,
     CELL_ADDRESS_BYTES_MAX = 255,
     CELL_ZONE_BYTES_MAX = 63,
@@ -47,7 +47,8 @@ enum member_pending {
     PENDING_DEMOTE = 3,
 };
 
-/* As invited_until_ms: a founding on disk has invited the seat, and it has not voted yet. */
+/* A special value of invited_until_ms: a founding on disk has invited the seat, which has not voted
+ * yet. */
 #define INVITED_BY_FOUNDING UINT64_MAX
 
 struct cell_member {
@@ -55,13 +56,13 @@ struct cell_member {
     uint32_t seat; /* the number of its machine, from LEVEL_BOUNDS on; 0: its id */
     enum member_role role;
     enum member_pending pending;
-    uint32_t replaces;         /* the id whose vote it takes when ready, or 0 */
-    uint32_t priority;         /* for leadership; the highest is preferred */
-    bool moved;                /* `address` overrides the one given to `coordd init` */
-    uint64_t incarnation;      /* of its data directory; 0: not bound yet */
-    uint64_t joined_slot;      /* of the list that bound it; 0: a founder */
-    uint64_t token_hash;       /* of its invitation */
-    uint64_t invited_until_ms; /* Unix time */
+    uint32_t replaces;    /* the id whose vote it takes when ready, or 0 */
+    uint32_t priority;    /* for leadership; the highest is preferred */
+    bool moved;           /* `address` overrides the one given to `coordd init` */
+    uint64_t incarnation; /* identifies its data directory; 0: not bound to one yet */
+    uint64_t joined_slot; /* the slot of the list that bound it to its directory; 0: a founder */
+    uint64_t token_hash;  /* the hash of its invitation's token */
+    uint64_t invited_until_ms; /* when the invitation expires, in Unix time */
     char address[CELL_ADDRESS_BYTES_MAX + 1];
     char zone[CELL_ZONE_BYTES_MAX + 1];
 };
@@ -70,8 +71,8 @@ struct cell_config {
     uint64_t epoch;         /* changes only by a restore or a forced recovery */
     uint64_t origin;        /* hash of ENTRY_FOUND: tells two foundings with one cell id apart */
     uint64_t version;       /* rises by one with each list; 0: the founders */
-    uint64_t voters_slot;   /* of the last change of voters */
-    uint64_t auto_after_ms; /* a spare replaces a voter that is missed so long; 0: never */
+    uint64_t voters_slot;   /* the slot of the last change of voters */
+    uint64_t auto_after_ms; /* a spare replaces a voter that has been missing this long; 0: never */
     uint32_t configuration; /* rises by one with each change of voters */
     uint32_t level;
     uint32_t next_id; /* ids are never reused within an epoch */
@@ -79,22 +80,25 @@ struct cell_config {
     struct cell_member members[CELL_MEMBERS_MAX];
 };
 
-/* The place of a member id, or -1. */
+/* Returns the index of the member with this id in c->members, or -1. */
 int cell_place(const struct cell_config *c, uint32_t id);
 const struct cell_member *cell_find(const struct cell_config *c, uint32_t id); /* or NULL */
-/* The place in `mask` with the lowest id above `after`, or -1. */
+/* Returns the place in `mask` whose member has the lowest id above `after`, or -1. */
 int cell_next_by_id(const struct cell_config *c, uint32_t mask, uint32_t after);
 uint32_t cell_mask(const struct cell_config *c, enum member_role role);
 uint32_t cell_servers(const struct cell_config *c); /* mask of learners, voters and leavers */
 
-/* Certificates and backups name the seat. A member shares it only with its successor. */
+/* Returns the member's seat, which certificates and backups name. A member shares its seat only
+ * with its successor. */
 static inline uint32_t member_seat(const struct cell_member *m)
 {
     return m->seat != 0 ? m->seat : m->id;
 }
 
-uint32_t cell_seat(const struct cell_config *c, uint32_t id); /* `id` if it is not listed */
-/* The places that a founding of seats waits for before the cell serves clients. */
+/* Returns `id` if no member has that id. */
+uint32_t cell_seat(const struct cell_config *c, uint32_t id);
+/* Returns the mask of the places that a founding of seats waits for before the cell serves
+ * clients. */
 uint32_t cell_awaited_seats(const struct cell_config *c);
 
 static inline uint32_t mask_count(uint32_t mask)
@@ -109,19 +113,21 @@ static inline uint32_t mask_count(uint32_t mask)
 void cell_encode(const struct cell_config *c, struct buffer *bytes);
 /* False unless the bytes are exactly one valid list of version 1 or later. */
 bool cell_decode(struct slice bytes, struct cell_config *ret);
-/* The level that an encoded list needs, even if this program cannot decode it. */
+/* Returns the feature level that an encoded list needs, even if this program cannot decode the
+ * list. */
 uint32_t cell_encoded_level(struct slice bytes);
 
 enum cell_change { CELL_VOID, CELL_SAME_VOTERS, CELL_NEW_VOTERS };
-/* Applies the value of an ENTRY_MEMBERS to *c. It is void unless it builds on c's version. */
+/* Applies the value of an ENTRY_MEMBERS to *c. Returns CELL_VOID, and changes nothing, unless the
+ * value is a valid list whose version follows that of *c. */
 enum cell_change cell_apply(struct cell_config *c, struct slice value);
 
 /* What a member stores about its cell in log.db, from LEVEL_MEMBERS on. */
 struct member_record {
     uint32_t level;          /* a program of a lower level may not open the directory */
-    bool removed;            /* final */
+    bool removed;            /* the member was removed from the cell, for good */
     uint64_t chosen;         /* the rows up to this slot hold chosen values */
-    struct cell_config list; /* the newest that it knows to be chosen; version 0: none yet */
+    struct cell_config list; /* the newest member list known to be chosen; version 0: none yet */
 };
 
 struct blob *member_record_encode(const struct member_record *record);

@@ -2,10 +2,10 @@
 #include "coordd/contract/checkpoint_about.h"
 
 enum {
-    ABOUT_VERSION_WRONG = 4, /* of a wrong state; to older programs it is damaged */
+    ABOUT_VERSION_WRONG = 4, /* marks a wrong state; older programs treat it as damaged */
     ABOUT_VERSION = 3,
-    ABOUT_VERSION_OWN = 2,  /* it does not say whether it is a copy */
-    ABOUT_VERSION_MUTE = 1, /* ... nor with which encoding its hash was made */
+    ABOUT_VERSION_OWN = 2,  /* lacks the field `copied` */
+    ABOUT_VERSION_MUTE = 1, /* lacks the fields `copied` and `encoding` */
 };
 
 struct blob *checkpoint_write_about(const struct checkpoint_about *about)

@@ -9,14 +9,15 @@
 
 enum { LEVEL_AFTER_MS_DEFAULT = 60 * 60 * 1000 };
 
-/* Of scheduled backups; the replica only repeats it in status answers. */
+/* The state of scheduled backups. The replica only copies it into status answers. */
 struct backup_status {
     uint64_t every_ms; /* 0: no schedule */
     uint64_t time_ms;  /* Unix time of the newest backup; 0: none */
-    char error[512];   /* of the last attempt; "" if it succeeded */
+    char error[512];   /* the last attempt's error; "" if it succeeded */
 };
 
-enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 }; /* further ones are left out */
+/* Further warnings are left out. */
+enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 };
 enum { TRANSPORT_PRINCIPAL_BYTES = 256 };
 
 /* The fields of coord.v1.Founding. Longer texts are cut. */
@@ -29,9 +30,11 @@ struct founding_status {
 
 /* What the server has found out by asking the others (coordd/seats). */
 struct epoch_status {
-    int64_t waits_until_ns; /* no client is served before: a rival's leases may last so long */
-    uint32_t rivals_count;  /* servers of other epochs that answer */
-    char epoch_warning[TRANSPORT_WARNING_BYTES], seats_warning[TRANSPORT_WARNING_BYTES]; /* or "" */
+    /* No client is served before this time, until which a rival's leases may last. */
+    int64_t waits_until_ns;
+    uint32_t rivals_count; /* servers of other epochs that answer */
+    /* "" if there is no warning */
+    char epoch_warning[TRANSPORT_WARNING_BYTES], seats_warning[TRANSPORT_WARNING_BYTES];
     struct founding_status founding;
 };
 
@@ -47,7 +50,7 @@ struct machine_status {
 struct client_certificate {
     char principal[TRANSPORT_PRINCIPAL_BYTES];
     int64_t start_s, end_s; /* Unix time */
-    int32_t days;           /* until its end */
+    int32_t days;           /* the days until it expires */
     bool ends_soon;
 };
 
@@ -61,18 +64,21 @@ struct client_certificates {
 /* What the network layer adds to status answers. */
 struct transport_status {
     uint32_t plain_connections;
-    /* The principal's connections to this member; only shown, never judged. May be NULL. */
+    /* Returns the number of the principal's connections to this member. The result is only
+     * displayed. May be NULL. */
     uint32_t (*connections_of)(const void *context, const char *principal);
     const void *context; /* borrowed */
-    /* Likewise only shown. It never blocks. May be NULL. */
+    /* Fills *ret with the machine's figures, which are only displayed. It never blocks. May be
+     * NULL. */
     void (*machine)(void *machine_context, struct machine_status *ret);
     void *machine_context; /* borrowed */
     bool has_certificate, certificate_fresh;
     int32_t certificate_days;
     struct client_certificates clients;
-    char revocations_hash[17]; /* of the lists in force, in hexadecimal */
+    char revocations_hash[17]; /* the hash of the revocation lists in force, in hexadecimal */
     uint64_t revoked_count;
-    char admitted_hash[65]; /* of the users in admitted.txt, in hexadecimal; "" without that file */
+    /* The hash of the users in admitted.txt, in hexadecimal; "" without that file. */
+    char admitted_hash[65];
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES];
     uint32_t warnings_count;
     struct epoch_status epoch;
@@ -88,38 +94,43 @@ struct replica_config {
     uint32_t prepare_quorum; /* 0: majority */
     uint32_t accept_quorum;  /* 0: majority; the two must intersect */
     uint32_t lease_ms;       /* leader's lease, 0: REPLICA_LEASE_MS_DEFAULT */
-    uint32_t firm_ms;        /* of a grant, at least, outlast a broken link; 0: default */
-    uint32_t heartbeat_ms;   /* 0: a seventh of the lease */
-    bool aligns_heartbeats;  /* with those of other cells in the process */
-    uint32_t rate_ppm;       /* bound on the drift of any two clocks' rates; 0: default */
-    /* Every read and KeepAlive waits for a round to a quorum that was sent after it came,
-     * so that no answer rests on this clock. */
+    uint32_t firm_ms;      /* the least time for which a grant outlasts a broken link; 0: default */
+    uint32_t heartbeat_ms; /* 0: a seventh of the lease */
+    bool aligns_heartbeats; /* send heartbeats together with the process's other cells */
+    uint32_t rate_ppm;      /* bound on the drift of any two clocks' rates; 0: default */
+    /* If set, every read and KeepAlive waits until a quorum has answered a round that was sent
+     * after it arrived. No answer then depends on this machine's clock. */
     bool distrusts_clocks;
     bool audits_writes;        /* the audit log also gets every write */
-    uint32_t log_keep_entries; /* applied entries kept in memory for those who lag; 0: default */
-    /* Taken without a state to apply them to, at most; 0: default. */
+    uint32_t log_keep_entries; /* applied entries kept in memory for lagging members; 0: default */
+    /* The most entries that a member accepts while it has no state to apply them to; 0: default. */
     uint32_t log_unapplied_entries;
-    uint32_t pipeline_commands; /* a smaller batch waits for the slots under way; 0: default */
-    uint32_t turn_work;         /* of one kind of work in a round (effects.work); 0: default */
-    uint32_t promise_entries;   /* in one piece of a promise, at most; 0: default */
-    /* A checkpoint begins when so many slots, or bytes of values, were applied since
-       the last one; the log keeps so many slots behind it, or to the one before. 0: default. */
+    /* A batch with fewer commands waits for the slots in flight; 0: default. */
+    uint32_t pipeline_commands;
+    uint32_t turn_work; /* the budget for one kind of work in a round (effects.work); 0: default */
+    uint32_t promise_entries; /* the most entries in one message of a promise; 0: default */
+    /* A checkpoint begins when checkpoint_slots slots or checkpoint_bytes bytes of values have been
+     * applied since the last one. The log keeps log_keep_slots slots before a checkpoint, or the
+     * slots since the previous checkpoint. For each field, 0 selects the default. */
     uint32_t checkpoint_slots;
     uint64_t checkpoint_bytes;
     uint32_t log_keep_slots;
-    uint32_t checkpoint_step_bytes; /* of changes handed over in one step; 0: default */
-    uint64_t state_bytes_max;       /* how large a state this machine has memory for; 0: no limit */
-    uint32_t compare_ms;            /* between two comparisons of the states; 0: default */
-    uint32_t state_encoding;        /* 0: STATE_ENCODING */
+    /* The bytes of changes that one step passes to the disk; 0: default. */
+    uint32_t checkpoint_step_bytes;
+    /* The largest state that fits into this machine's memory; 0: no limit. */
+    uint64_t state_bytes_max;
+    uint32_t compare_ms;     /* the interval between comparisons of the states; 0: default */
+    uint32_t state_encoding; /* 0: STATE_ENCODING */
     uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
     bool level_hold;         /* the cell's level rises only on command */
-    uint64_t level_after_ms; /* ... or so long after all members know a higher one; 0: default */
-    uint64_t epoch;          /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */
-    uint64_t pid;            /* for status answers */
-    const char *version;     /* constant */
-    uint64_t seed;           /* of back-off, session secrets and session ids; from the OS */
+    /* Otherwise the level rises this long after all members support a higher one; 0: default. */
+    uint64_t level_after_ms;
+    uint64_t epoch;      /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */
+    uint64_t pid;        /* for status answers */
+    const char *version; /* constant */
+    uint64_t seed;       /* from the OS; seeds back-off, session secrets and session ids */
     const struct backup_status *backups;      /* borrowed; may be NULL */
-    const struct transport_status *transport; /* likewise */
+    const struct transport_status *transport; /* borrowed; may be NULL */
 };
 
 #endif

@@ -7,10 +7,10 @@
 
 #include "libcoord/base/bytes.h"
 
-/* Of an EFFECT_PERSIST_ITEM. */
+/* An item that an EFFECT_PERSIST_ITEM has stored. */
 struct stored_item {
     uint64_t key;
-    struct blob *bytes; /* a reference of whoever holds the struct */
+    struct blob *bytes; /* the holder of this struct owns one reference */
 };
 
 /* What the directory holds besides the log. */
@@ -18,11 +18,12 @@ struct replica_durable {
     uint64_t promised;         /* also the highest ballot ever used */
     uint32_t longest_lease_ms; /* 0 only in a directory that was never used */
     uint64_t used;             /* non-zero if this directory ever served */
-    uint64_t last_slot;        /* of the log; 0: it is empty */
-    bool log_damaged;          /* its rows cannot be read, and none is loaded: no vote before the
-                                  state of another reaches last_slot */
-    uint64_t floor;            /* of EFFECT_PERSIST_FLOOR: the log begins behind it; 0: at slot 1 */
-    struct slice record;       /* of the last EFFECT_PERSIST_RECORD, or empty; borrowed */
+    uint64_t last_slot;        /* the log's last slot; 0: the log is empty */
+    /* The log's rows cannot be read, so none is loaded; the member must not vote until a snapshot
+     * from another member covers last_slot. */
+    bool log_damaged;
+    uint64_t floor;      /* the log begins after this slot (EFFECT_PERSIST_FLOOR); 0: at slot 1 */
+    struct slice record; /* borrowed; the bytes of the last EFFECT_PERSIST_RECORD, or empty */
     const struct stored_item *items; /* borrowed for the call; keys rising */
     size_t items_count;
 };

@@ -13,26 +13,28 @@ struct replica_view {
     uint32_t leader;  /* 0: unknown */
     uint64_t ballot, promised;
     uint64_t chosen, applied, last_slot;
-    uint64_t leader_chosen;  /* in the last message of a leader that had its quorum, */
-    int64_t leader_heard_ns; /* which arrived at this time */
+    uint64_t leader_chosen;  /* the chosen slot in the last message from a leader with a quorum */
+    int64_t leader_heard_ns; /* when that message arrived */
     uint64_t revision;
     uint64_t state_hash[2];
     uint64_t checkpoint, floor;
-    bool lost;         /* its state: it waits for another's */
-    bool quarantined;  /* ... for it is not what the majority has */
-    bool crowded;      /* ... and takes nothing new until then */
-    bool copied;       /* ... is another's, and says nothing when states are compared */
-    uint64_t compared; /* the last slot behind which it had the majority's state */
+    bool lost;        /* the member has no state, and waits for a snapshot */
+    bool quarantined; /* its state differs from the majority's */
+    bool crowded;     /* it holds so many unapplied entries that it accepts no more */
+    bool copied; /* its state is a copy of another member's, and does not count in comparisons */
+    uint64_t compared; /* the last slot at which its state matched the majority's */
     bool serving;      /* leads, barrier applied */
-    bool led;          /* serving, or follows a leader that has its quorum: whoever asks here
-                          gets an answer, or the way to one */
-    bool has_admitted; /* a client, since the start */
+    /* It is serving, or follows a leader that has a quorum; so a client gets an answer or a
+     * redirect. */
+    bool led;
+    bool has_admitted; /* it has admitted a client since its start */
     enum fitness fitness;
-    int64_t lease_until_ns;                /* own lease as leader, 0 if none */
-    uint64_t cell_open;                    /* the founding entry is held by all */
-    uint64_t state_bytes, state_bytes_max; /* in memory; as the leader knows it. 0: no limit */
+    int64_t lease_until_ns; /* own lease as leader, 0 if none */
+    uint64_t cell_open;     /* nonzero once all members hold the founding entry */
+    /* The state's size in memory, and the limit that the leader knows (0: none). */
+    uint64_t state_bytes, state_bytes_max;
     uint64_t transfer_bytes;               /* state_bytes of the snapshot that is arriving */
-    uint32_t awaited[REPLICA_MEMBERS_MAX]; /* ids that it waits for until then */
+    uint32_t awaited[REPLICA_MEMBERS_MAX]; /* the ids that it waits for until the cell is open */
     uint32_t awaited_count;
 };
 

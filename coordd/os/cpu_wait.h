@@ -1,4 +1,4 @@
-/* cpu_wait.h - how long the network thread waits for a processor. It is only shown.
+/* cpu_wait.h - how long the network thread waits for a processor. The figure is only displayed.
  *
  * The thread asks to run at random moments, and notes how late it is. Time in which it worked does
  * not count. This sees every cause: other programs, a container's quota, a hypervisor, or swapping.
@@ -26,9 +26,9 @@ struct cpu_wait {
 };
 
 void cpu_wait_init(struct cpu_wait *w, uint64_t seed, int64_t now_ns, int64_t (*used_ns)(void));
-/* After each round, on its thread. */
+/* Takes a sample if one is due. The network thread calls it after each round. */
 void cpu_wait_count(struct cpu_wait *w, int64_t now_ns);
-/* The mean of the process's latest samples, at least 1. Any thread may call it. */
+/* Returns the mean of the process's latest samples, at least 1. Any thread may call it. */
 uint64_t cpu_wait_us(void);
 
 #endif

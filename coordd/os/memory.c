@@ -11,7 +11,7 @@
 
 enum { LINE_BYTES = PATH_MAX + 64 };
 
-/* 0: no limit. */
+/* Returns the lower of two limits, where 0 means no limit. */
 static uint64_t least(uint64_t a, uint64_t b)
 {
     if (a == 0 || b == 0)
@@ -19,7 +19,7 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The first number of the file; 0 if there is none, as in "max". */
+/* Returns the first number in the file, or 0 if it has none, as with "max". */
 static uint64_t number_in(const char *path)
 {
     uint64_t number = 0;
@@ -47,8 +47,9 @@ static uint64_t of_machine(const char *root)
     return kib * 1024;
 }
 
-/* Of the group, which is shortened to the top on the way, and of all above it. In a container
- * the name may be that of the host, where nothing is: then the top is the container's own. */
+/* Returns the lowest limit of the control group and its ancestors. It shortens `group` in place on
+ * the way up. In a container, `group` may be the host's path, which does not exist there. The root
+ * of the mount then has the container's limit. */
 static uint64_t of_group(const char *root, const char *mount, const char *name, char *group)
 {
     uint64_t bytes = 0;
@@ -63,7 +64,8 @@ static uint64_t of_group(const char *root, const char *mount, const char *name, 
     }
 }
 
-/* A line is number:controllers:group; without controllers it is of version 2. */
+/* Returns the lowest limit of the process's control groups. A line of /proc/self/cgroup is
+ * number:controllers:group, and it has no controllers in cgroup version 2. */
 static uint64_t of_groups(const char *root)
 {
     char path[PATH_MAX], line[LINE_BYTES];
@@ -105,19 +107,20 @@ uint64_t memory_bytes(const char *root)
     return least(of_machine(root), least(of_groups(root), of_process()));
 }
 
-/* A member that fetches a snapshot holds it beside its own state until it is installed. The last
- * third is for queues, caches and the allocator. */
+/* The state gets a third of the memory. A member that fetches a snapshot holds it beside its own
+ * state until it is installed. The last third is for queues, caches and the allocator. */
 uint64_t memory_for_state(const char *root)
 {
-    enum { SERVER_BYTES = 100 << 20, STATE_BYTES_MIN = 4 << 20 }; /* the first: without a state */
+    /* SERVER_BYTES is the size of a server without a state. */
+    enum { SERVER_BYTES = 100 << 20, STATE_BYTES_MIN = 4 << 20 };
     uint64_t bytes = memory_bytes(root);
     if (bytes < SERVER_BYTES + 3 * STATE_BYTES_MIN)
         return bytes == 0 ? 0 : STATE_BYTES_MIN;
     return (bytes - SERVER_BYTES) / 3;
 }
 
-/* As many TLS connections with a session as fit into a quarter. The most is enough for each session
- * of a cell to have its own. */
+/* Allows as many TLS connections with a session as fit into a quarter of the memory.
+ * CONNECTIONS_MAX is enough for each session of a cell to have its own connection. */
 uint32_t memory_for_connections(const char *root)
 {
     enum { CONNECTION_BYTES = 48 * 1024, CONNECTIONS_MIN = 20000, CONNECTIONS_MAX = 120000 };

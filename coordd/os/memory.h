@@ -4,9 +4,10 @@
 
 #include <stdint.h>
 
-/* The machine's, or less if a control group of the process or one above it allows less (as
- * containers and systemd's MemoryMax do), or the process itself may not have so much. `root`
- * is where /proc and /sys are, "" for the system's own. 0: not known. */
+/* Returns the machine's memory, or a lower limit of the process's control group, of a group above
+ * it, or of its own resource limits. Containers and systemd's MemoryMax limit a control group.
+ * `root` is the folder that has /proc and /sys, or "" for the system's own. Returns 0 if nothing is
+ * known. */
 uint64_t memory_bytes(const char *root);
 /* The default limit of the state's size, in bytes. 0: not known. */
 uint64_t memory_for_state(const char *root);

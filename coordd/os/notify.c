@@ -13,7 +13,8 @@
 
 #include "coordd/os/log.h"
 
-/* 0, or errno. A name that starts with @ is abstract. */
+/* Sends `state` to the socket `name`, and returns 0 or an errno. A name that starts with @ is
+ * abstract. */
 static int send_to(const char *name, const char *state)
 {
     const struct timeval patience = {.tv_sec = 1};

@@ -24,7 +24,7 @@ struct pending_io {
  * pending_io_end. Neither changes errno. */
 uint32_t pending_io_begin(enum io_kind kind, uint64_t size_bytes);
 void pending_io_end(uint32_t slot);
-/* `slot` is below PENDING_IO_MAX. */
+/* Returns the operation in `slot`, which is below PENDING_IO_MAX. */
 struct pending_io pending_io_at(const struct pending_io_table *table, uint32_t slot);
 
 #endif

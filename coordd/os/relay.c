@@ -1,5 +1,5 @@
-/* relay.c - see relay.h. What abort() interrupts may be anywhere, so the flush uses nothing but
- * atomics and system calls. */
+/* relay.c - see relay.h. abort() may interrupt any code, so the flush uses only atomics and system
+ * calls. */
 #define _GNU_SOURCE
 #include "coordd/os/relay.h"
 
@@ -26,18 +26,19 @@ enum {
 };
 
 struct relay {
-    int fd;      /* what is written to */
-    int target;  /* where it led */
-    int out;     /* the end of our pipe that is read */
-    bool shares; /* the pipe is another relay's */
+    int fd;      /* the descriptor that the process writes to */
+    int target;  /* a duplicate of the original descriptor */
+    int out;     /* the pipe's read end */
+    bool shares; /* this relay uses another relay's pipe */
     atomic_bool carries;
 };
 
-/* Descriptors belong to the process, and so does this. */
+/* The relays are global, because descriptors belong to the whole process. */
 static struct relay relays[RELAYS_MAX];
 static atomic_int relays_count;
 
-/* All of it, however long that takes; what the target does not want is lost. */
+/* Writes all bytes to the target, however long that takes. After a write error, the rest is
+ * lost. */
 static void carry(int target, const char *bytes, size_t length)
 {
     while (length > 0) {
@@ -45,7 +46,7 @@ static void carry(int target, const char *bytes, size_t length)
         if (written >= 0) {
             bytes += written;
             length -= (size_t)written;
-        } else if (errno == EAGAIN) { /* somebody made it so, for all who have it */
+        } else if (errno == EAGAIN) { /* another user of the open file has made it non-blocking */
             struct pollfd room = {.fd = target, .events = POLLOUT};
             (void)poll(&room, 1, -1);
         } else if (errno != EINTR) {
@@ -62,7 +63,8 @@ static void *run(void *relay)
     for (;;) {
         if (poll(&some, 1, -1) < 0)
             continue;
-        /* Before the pipe is empty: see is_empty. */
+        /* Set the flag before the read empties the pipe, so that is_empty sees the bytes in
+         * transit. */
         atomic_store(&r->carries, true);
         ssize_t length = read(r->out, bytes, sizeof bytes);
         if (length > 0)
@@ -89,7 +91,7 @@ static bool is_same_file(int a, int b)
            one.st_ino == other.st_ino;
 }
 
-/* The relay that leads there already. */
+/* Returns the relay that already leads to the same file as `target`, or NULL. */
 static const struct relay *find(int target)
 {
     for (int i = 0; i < atomic_load(&relays_count); i++)
@@ -126,7 +128,7 @@ bool relay_begin(int fd)
         return false;
     }
     r->out = ends[0];
-    /* Only our end: the reader has nothing better to do than wait. */
+    /* Only the write end is non-blocking, because the relay's thread may wait. */
     if (fcntl(ends[1], F_SETFL, O_NONBLOCK) != 0 || !start(r)) {
         (void)close(target);
         (void)close(ends[0]);
@@ -136,7 +138,7 @@ bool relay_begin(int fd)
     (void)dup2(ends[1], fd);
     (void)close(ends[1]);
     atomic_store(&relays_count, count + 1);
-    /* abort() goes on once this returns. */
+    /* abort() ends the process after this handler returns. */
     (void)signal(SIGABRT, flush_at_abort);
     return true;
 }

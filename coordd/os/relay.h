@@ -1,25 +1,26 @@
-/* relay.h - what this process writes to a descriptor never waits for who reads it.
+/* relay.h - keeps writes to standard output and standard error from blocking.
  *
- * Standard error may lead to a pipe whose reader hangs, a terminal that is stopped, or a file
- * on a disk that is stuck. So a pipe of our own is put in its place, which is never waited for:
- * what does not fit into it fails with EAGAIN, and whoever wrote it counts that. A thread
- * carries what is in it to where it was meant to go, and only that thread waits.
+ * Standard error may lead to a pipe whose reader hangs, a stopped terminal, or a file on a disk
+ * that hangs. So the descriptor is replaced with a non-blocking pipe. A write that does not fit
+ * into the pipe fails with EAGAIN, and the writer counts that. A thread copies the pipe's content
+ * to the original target, and only that thread waits.
  *
- * This holds for all that is written there, by whatever library. Up to PIPE_BUF bytes in one
- * write() go as a whole or not at all. The last words of a process are waited for, but not long:
- * also those of abort(). Who calls _exit() has to call relay_flush() before. */
+ * This covers all writes to the descriptor, also those of libraries. A write of up to PIPE_BUF
+ * bytes is atomic. At its end, also in abort(), the process waits briefly for its last output. Call
+ * relay_flush() before _exit(). */
 #ifndef COORD_OS_RELAY_H
 #define COORD_OS_RELAY_H
 
 #include <stdbool.h>
 
-/* STDOUT_FILENO or STDERR_FILENO, once in a process. Two that lead to the same file keep their
- * order. False, and everything as before, if the system gives no thread or descriptor. */
+/* Starts to relay STDOUT_FILENO or STDERR_FILENO, each at most once in a process. If both lead to
+ * the same file, their output keeps its order. Returns false, and changes nothing, if no thread or
+ * descriptor is available. */
 bool relay_begin(int fd);
-/* Returns once all that was written has left, or after a second. */
+/* Waits until all output has reached its target, for at most a second. */
 void relay_flush(void);
-/* Flushes, and what is written from now on goes where it went before relay_begin: unless that
- * is stuck. */
+/* Flushes the output, and points the descriptors at their original targets again. If the flush
+ * times out, the relays stay in place. */
 void relay_end(void);
 
 #endif

@@ -5,9 +5,9 @@
 
 #include <stdint.h>
 
-/* To stdout. */
+/* Prints a line to standard output. */
 __attribute__((format(printf, 1, 2))) void say(const char *format, ...);
-/* To stderr, after "coordd: ". Returns `status`. */
+/* Prints "coordd: " and a line to standard error. Returns `status`. */
 __attribute__((format(printf, 2, 3))) int say_error(int status, const char *format, ...);
 
 struct time_text {

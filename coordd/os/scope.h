@@ -13,8 +13,8 @@ struct scope {
     struct pending_io_table io;
 };
 
-/* `scope` is borrowed until this thread and those that it starts have left it; NULL: the process.
- * Returns the previous one. */
+/* Makes `scope` the scope of this thread, and returns the previous one. NULL stands for the whole
+ * process. `scope` is borrowed until this thread and the threads that it starts have left it. */
 struct scope *scope_enter(struct scope *scope);
 struct scope *scope_current(void);
 

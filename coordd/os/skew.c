@@ -9,7 +9,7 @@
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
 
-enum { PERIOD_MS = 2000, PERIODS = 3 }; /* the smallest difference of these counts */
+enum { PERIOD_MS = 2000, PERIODS = 3 }; /* the smallest skew of these periods is reported */
 
 static atomic_int lasting_ppm;
 

@@ -4,14 +4,15 @@
 
 #include <stdio.h>
 
-/* In place: line ends become LF, special spaces and invisible characters become a space, and
- * typographic quotes become ASCII quotes. */
+/* Changes the text in place: line ends become LF, special spaces and invisible characters become a
+ * space, and typographic quotes become ASCII quotes. */
 void text_normalise(char *text);
 
 /* Removes blanks of any kind from both ends, in place. */
 char *text_trim(char *text);
 
-/* Escapes control characters: a user's text must not control the terminal. */
+/* Prints the text with control characters escaped, so that a user's text cannot control the
+ * terminal. */
 void text_print(FILE *out, const char *text);
 
 #endif

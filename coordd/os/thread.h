@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-/* The thread blocks all signals, which are for the main thread. `name` has at most 15
+/* Starts a thread that blocks all signals, so that the main thread gets them. `name` has at most 15
  * characters. Returns false if the thread cannot be created. */
 bool thread_start(pthread_t *ret, const char *name, void *(*run)(void *), void *context);
 

@@ -6,12 +6,13 @@
 
 enum {
     PLAN_EVERY_MS = 20,
-    CATCH_UP_LEASES = 2,     /* writes pause at most so long for a change that is then postponed */
-    ANSWER_LEASES = 2,       /* the shortest silence that leads to an automatic swap */
-    TRIAL_MS = 2000,         /* for the remaining voters to store an entry before a raise */
-    SETTLE_MS = 1000,        /* a new leader waits at most so long to hear from its peers */
-    PREFER_STEADY_MS = 1000, /* a preferred leader must be healthy for so long */
-    PREFER_EVERY_MS = 60 * 1000, /* between two hand-overs by priority */
+    /* The longest pause of writes for a change of voters, which is then postponed. */
+    CATCH_UP_LEASES = 2,
+    ANSWER_LEASES = 2, /* the shortest silence that leads to an automatic swap */
+    TRIAL_MS = 2000,   /* the time that the remaining voters get to store an entry before a raise */
+    SETTLE_MS = 1000,  /* the longest that a new leader waits to hear from its peers */
+    PREFER_STEADY_MS = 1000,     /* a preferred leader must have been healthy for this long */
+    PREFER_EVERY_MS = 60 * 1000, /* the least time between two hand-overs by priority */
 };
 
 static uint32_t lease_ms(const struct replica *r)
@@ -99,7 +100,8 @@ static void list_applied(struct replica *r)
 
 /* ---- the level ---- */
 
-/* An older leader may have let clients cache what the new level changes without telling them. */
+/* Raises the stored level, but not while the caches of some clients are unknown. An older leader
+ * may have let them cache data that the new level changes without an invalidation. */
 static void store_level(struct replica *r)
 {
     if (paxos_level_stored(r->paxos) >= r->config.level || r->service.caches.unknown_count > 0)
@@ -108,8 +110,9 @@ static void store_level(struct replica *r)
     tell_paxos(r, PAXOS_EVENT_RAISE);
 }
 
-/* A raise takes the votes of the excused members until they are upgraded. A member with a full or
- * stalled disk still answers, so the others first have to store an entry. True if it is refused. */
+/* Raises the level, and returns true if it refuses the request instead. The excused members cannot
+ * vote until they are upgraded. A member with a full or stalled disk still answers, so the
+ * remaining voters first have to store an entry. */
 static bool try_raise(struct replica *r, const struct member_survey *s)
 {
     struct member_admin *a = &r->admin;
@@ -164,7 +167,7 @@ void member_admin_asked(struct replica *r)
     service_admin_noticed(&r->service);
 }
 
-/* False if the request has to wait. */
+/* Handles an Admin request. Returns false if the request has to wait. */
 static bool serve_request(struct replica *r, const struct member_survey *s,
                           const Coord__V1__Admin *request)
 {
@@ -198,7 +201,8 @@ static void serve_requests(struct replica *r, const struct member_survey *s)
 {
     const Coord__V1__Admin *request;
 
-    /* A member that has not answered a new leader yet would be taken for dead. */
+    /* Wait for the peers, because one that has not answered a new leader yet would count as
+     * dead. */
     if ((s->linked & ~s->ready) != 0 && r->now_ns < r->admin.leading_since_ns + ms_to_ns(SETTLE_MS))
         return;
     do
@@ -268,7 +272,7 @@ static bool has_priority(const struct replica *r, uint32_t id)
     return m != NULL && m->priority != 0;
 }
 
-/* Every member keeps the time, so the limit holds whoever leads next. */
+/* Every member records the time, so the limit holds whoever leads next. */
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now)
 {
     if (before != now && (has_priority(r, before) || has_priority(r, now)))
@@ -309,7 +313,8 @@ void member_admin_set_displaced(struct engine *e, bool displaced)
     r->admin.due_ns = 0;
 }
 
-/* Another moved member may be displaced too and hand back, so it is tried last, and rarely. */
+/* Hands the leadership to a member that clients can reach. Another moved member may be displaced
+ * too and hand it back, so such a member is chosen last, and rarely. */
 static void yield_to_reachable(struct replica *r, const struct member_survey *s)
 {
     uint32_t fit = cell_mask(s->list, MEMBER_VOTER) & s->ready & ~s->disk_low & ~s->lagging;
@@ -344,8 +349,8 @@ void member_admin_tick(struct replica *r)
     struct member_admin *a = &r->admin;
     struct member_survey s;
 
-    /* A member may be restarted at a new address as soon as its move is answered. If nobody had
-     * stored that address, nobody could reach it. */
+    /* Wait until the list is stored. A member may be restarted at a new address as soon as its move
+     * is answered. If nobody had stored that address, nobody could reach it. */
     if (!paxos_members_stored(r->paxos))
         return;
     if (a->phase == ADMIN_PROPOSED && paxos_applied(r->paxos) >= a->slot)

@@ -1,8 +1,8 @@
 /* member_admin.h - runs the decisions of member_policy.h at a replica.
  *
- * One list is under way at a time. A list with the same voters gets a reserved slot behind the
- * queued batches, so it neither shifts their slots nor waits for an empty queue. A change of
- * voters follows a HandOver entry (hand_over.c).
+ * Only one new list is in progress at a time. A list with the same voters gets a reserved slot
+ * after the queued batches, so it neither shifts their slots nor waits for an empty queue. A change
+ * of voters follows a HandOver entry (hand_over.c).
  *
  * It needs no timer: the leader's heartbeats bring steps often enough. */
 #ifndef COORD_REPLICA_MEMBER_ADMIN_H
@@ -29,11 +29,12 @@ struct member_admin {
     bool answers; /* `edit` belongs to the service's first request */
     bool warned;  /* PLAN_NO_SPARE was logged */
     int64_t leading_since_ns;
-    int64_t catch_up_until_ns; /* for the new voters to store the HandOver entry; 0: not begun */
-    uint32_t preferred;        /* the member that should lead instead, or 0 */
-    int64_t prefer_after_ns;   /* no hand-over by priority before this */
-    uint64_t prefer_slot;      /* that hand-over waits for this slot of service_time_disks, or 0 */
-    uint64_t trial_slot;       /* the empty batch that tests the disks before a raise, or 0 */
+    /* The deadline for the new voters to store the HandOver entry; 0: not begun. */
+    int64_t catch_up_until_ns;
+    uint32_t preferred;      /* the member that should lead instead, or 0 */
+    int64_t prefer_after_ns; /* no hand-over by priority before this */
+    uint64_t prefer_slot;    /* that hand-over waits for this slot of service_time_disks, or 0 */
+    uint64_t trial_slot;     /* the empty batch that tests the disks before a raise, or 0 */
     int64_t trial_since_ns;
     bool displaced;         /* the listed address may not reach this process */
     int64_t yield_after_ns; /* no hand-over to another moved member before this */

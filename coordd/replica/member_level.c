@@ -5,7 +5,7 @@
 #include "coordd/replica/member_policy.h"
 #include "libcoord/base/units.h"
 
-/* Servers that are not known to support the level. */
+/* Returns the mask of the servers that are not known to support the level. */
 static uint32_t below(const struct member_survey *s, uint32_t level)
 {
     uint32_t mask = 0;
@@ -21,7 +21,8 @@ uint32_t member_level_voters(const struct member_survey *s)
     return cell_mask(s->list, MEMBER_VOTER) & ~below(s, s->program_level);
 }
 
-/* Names the members that hold the level back, and the command that helps. */
+/* Refuses the request with a text that names the members that hold the level back, and the command
+ * that helps. */
 static enum err held_back(const struct member_survey *s, const char *problem, uint32_t blocking,
                           struct member_edit *edit)
 {

@@ -5,8 +5,9 @@
 
 /* ---- changes that affect no vote ---- */
 
-/* A late request of an earlier boot adds such a successor, and so does a second server that asks
- * for the seat while its member is silent for a moment. */
+/* True if `m` has asked for a seat whose member still answers. A late request of an earlier boot
+ * adds such a successor, and so does a second server that asks while the seat's member is briefly
+ * silent. */
 static bool is_needless(const struct member_survey *s, const struct cell_member *m)
 {
     int holder = cell_place(s->list, m->replaces);
@@ -14,7 +15,7 @@ static bool is_needless(const struct member_survey *s, const struct cell_member 
     return member_has_rejoined(s->list, m) && holder >= 0 && member_in(s->alive, holder);
 }
 
-/* Why the member leaves the list now, or NULL. */
+/* Returns the reason to remove the member from the list now, or NULL. */
 static const char *reason_to_drop(const struct member_survey *s, const struct cell_member *m)
 {
     int successor = member_successor(s->list, m->id);
@@ -105,7 +106,7 @@ static bool plan_pending(const struct member_survey *s, struct member_edit *edit
 
 /* ---- automatic swaps ---- */
 
-/* A member without a zone shares it with nobody. */
+/* Returns the mask of the members in the zone. The empty zone has no members. */
 static uint32_t zone_mask(const struct cell_config *list, const char *zone)
 {
     uint32_t mask = 0;
@@ -122,7 +123,8 @@ static bool is_spare(const struct cell_config *list, const struct cell_member *m
            member_successor(list, m->id) < 0;
 }
 
-/* The place of the ready spare whose zone has the fewest voters; or -1, and *why says why. */
+/* Returns the place of the ready spare whose zone has the fewest voters. If no spare fits, it
+ * returns -1 and sets *why. */
 static int choose_spare(const struct member_survey *s, int out, const char **why)
 {
     uint32_t voters = cell_mask(s->list, MEMBER_VOTER), fewest = UINT32_MAX;
@@ -177,7 +179,7 @@ static enum member_plan plan_swap(const struct member_survey *s, struct member_e
 
 /* ---- added seats ---- */
 
-/* The spares whose promotion would make only listed seats vote; 0 if there are none. */
+/* Returns the mask of the spares to promote so that only listed seats vote, or 0. */
 static uint32_t added_seats(const struct member_survey *s)
 {
     uint32_t voters = cell_mask(s->list, MEMBER_VOTER), seated = 0;

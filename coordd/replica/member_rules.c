@@ -10,7 +10,7 @@
 
 /* ---- checks ---- */
 
-/* NULL if the member is unknown or voted out. */
+/* Returns the member in the edited list, or NULL if it is unknown or voted out. */
 static struct cell_member *find(struct member_edit *edit, uint32_t id)
 {
     int place = cell_place(&edit->list, id);
@@ -42,7 +42,8 @@ static const char *pending_text(enum member_pending pending)
                                        : "demotion";
 }
 
-/* A member takes part in one change at a time. */
+/* Refuses the request if the member is already part of a change. A member takes part in only one at
+ * a time. */
 static enum err check_no_conflict(struct member_edit *edit, const struct cell_member *m)
 {
     int successor = member_successor(&edit->list, m->id);
@@ -118,13 +119,13 @@ enum err member_set_address(struct member_edit *edit, struct cell_member *m, con
 
 /* ---- add, replace, join ---- */
 
-/* Never 0, which is the hash of a member that had no token. */
+/* The hash is never 0, which marks a member that had no token. */
 static uint64_t token_hash(ProtobufCBinaryData secret)
 {
     return hash_bytes(0, slice_of(secret.data, secret.len)) | 1;
 }
 
-/* Sets edit->invited if the secret already has an invitation. */
+/* Returns true, and sets edit->invited, if the secret already has an invitation. */
 static bool recall_invitation(struct member_edit *edit, ProtobufCBinaryData secret)
 {
     uint64_t hash = token_hash(secret);
@@ -135,7 +136,7 @@ static bool recall_invitation(struct member_edit *edit, ProtobufCBinaryData secr
     return edit->invited != 0;
 }
 
-/* `old` is the member to replace, or NULL. */
+/* Adds an invited member. `old` is the member that it replaces, or NULL. */
 static enum err invite(const struct member_survey *s, ProtobufCBinaryData secret, const char *zone,
                        const struct cell_member *old, struct member_edit *edit)
 {
@@ -237,7 +238,8 @@ static enum err check_token(const struct member_survey *s, const Coord__V1__Memb
                                "the token was already used: member %u (%s) joined with another "
                                "data directory; if that is lost, remove or replace the member",
                                m->id, m->address);
-    /* Only a directory without a log asks to join, and a voter has had one. */
+    /* Only a directory without a log asks to join. A voter has had a log, so this directory has
+     * lost it. */
     if (m->role == MEMBER_VOTER)
         return member_conclude(edit, ERR_PERMISSION,
                                "the token was already used: member %u (%s) votes, and this data "
@@ -309,7 +311,8 @@ static enum err check_future_voters(const struct member_survey *s, bool even,
     return member_check_configurations(edit);
 }
 
-/* Adds the member's place to *marked unless the request is already in force. */
+/* Records the pending change of one member, and adds its place to *marked. It does neither if the
+ * change is already in force. */
 static enum err mark(struct member_edit *edit, uint32_t id, enum member_pending pending,
                      uint32_t *marked)
 {
@@ -439,7 +442,7 @@ enum err member_request(const struct member_survey *s, const Coord__V1__Admin *r
 {
     member_edit_init(edit, s->list);
     if (request->op_case == COORD__V1__ADMIN__OP_JOIN)
-        return join(s, request->join, edit); /* at too low a level no token is valid */
+        return join(s, request->join, edit); /* below the level, no token is valid */
     if (request->op_case == COORD__V1__ADMIN__OP_REJOIN)
         return member_rejoin(s, request->rejoin, edit);
     if (s->list->memory && request->op_case != COORD__V1__ADMIN__OP_SET)

@@ -103,8 +103,9 @@ static enum err check_room(const struct cell_config *list, struct member_edit *e
     return member_check_configurations(edit);
 }
 
-/* The newcomer replaces a voter. It takes the place of a member of its seat that has no vote. In a
- * seat without a holder it is a spare. */
+/* Adds the member that asks for a seat. It becomes the successor of the seat's voter. If the seat's
+ * member has no vote, the newcomer takes its place in the list. If the seat has no member, the
+ * newcomer is a spare. */
 static struct cell_member *add_newcomer(struct cell_config *list, uint32_t seat, int holder,
                                         int successor)
 {
@@ -125,13 +126,13 @@ static struct cell_member *add_newcomer(struct cell_config *list, uint32_t seat,
     return &list->members[place];
 }
 
-/* A rejoin must not disturb such a change. */
+/* True if the member is part of an operator's change, which a rejoin must not disturb. */
 static bool is_changing(const struct cell_config *list, const struct cell_member *m)
 {
     int successor = member_successor(list, m->id);
 
     if (successor >= 0 && list->members[successor].role == MEMBER_INVITED)
-        return false; /* the seat takes up this `member replace` */
+        return false; /* the rejoin fulfils this `member replace` */
     if (successor >= 0)
         m = &list->members[successor];
     if (m->replaces != 0)
@@ -140,7 +141,8 @@ static bool is_changing(const struct cell_config *list, const struct cell_member
            (m->role == MEMBER_VOTER && m->pending != PENDING_NONE);
 }
 
-/* The server asks again after ERR_UNAVAILABLE, and exits after the other errors. */
+/* Validates a rejoin. The server that asks tries again after ERR_UNAVAILABLE, and exits after any
+ * other error. */
 static enum err check_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                              struct member_edit *edit)
 {
@@ -171,8 +173,10 @@ static enum err check_rejoin(const struct member_survey *s, const Coord__V1__Mem
     return member_check_program(s, q->level, edit);
 }
 
-/* The address in the request proves nothing: a retired machine may have its successor's name, and
- * one with the wrong folder names another's. A memory cell does not reread its settings. */
+/* Checks that the server answers at the address that the leader's settings give for its seat. The
+ * address in the request proves nothing: a retired machine may have its successor's name, and a
+ * machine with the wrong folder names another's. A memory cell does not reread its settings, so it
+ * skips the check. */
 static enum err check_address(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                               struct member_edit *edit)
 {

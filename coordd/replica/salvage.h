@@ -5,11 +5,10 @@
  * ballot, and entries of an earlier configuration after a change of voters. Pure.
  *
  * Survivors are ranked by `term`, then `kept_slot`. A log with a leader's barrier has all writes
- * that earlier leaders acknowledged, and that leader's own follow the barrier without a gap. The
- * ballots of the rows prove nothing: a member that catches up stores old entries in a new ballot.
- * A barrier counts only if it is known to be chosen, or a write follows it. Otherwise a later
- * leader may have chosen older writes in its place.
- */
+ * that earlier leaders acknowledged, and that leader's own writes follow the barrier without a gap.
+ * The ballots of the rows prove nothing: a member that catches up stores old entries in a new
+ * ballot. A barrier counts only if it is known to be chosen, or a write follows it. Otherwise a
+ * later leader may have chosen older writes in its place. */
 #ifndef COORD_REPLICA_SALVAGE_H
 #define COORD_REPLICA_SALVAGE_H
 
@@ -26,9 +25,10 @@ struct salvage {
     uint64_t chosen;         /* entries up to this slot are known to be chosen */
     uint64_t barrier;        /* the highest ballot that an applied barrier names */
     uint32_t next_id;        /* above every member id that it has seen */
-    uint32_t stored_level;   /* of the directory; a recovery never lowers it */
+    uint32_t stored_level;   /* the directory's feature level; a recovery never lowers it */
     uint64_t highest_ballot; /* the highest ballot of any log entry */
-    uint64_t unconfirmed_count, discarded_count; /* batches after `chosen` */
+    /* The applied and the discarded batches after `chosen`. */
+    uint64_t unconfirmed_count, discarded_count;
     struct state_output output;
 };
 

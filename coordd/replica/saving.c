@@ -25,7 +25,8 @@ void saving_init(struct replica *r)
 
 /* ---- checkpoints ---- */
 
-/* Of a checkpoint behind this slot: of what is applied, unless it is marked as wrong. */
+/* Returns the metadata for a checkpoint at `slot`. It has the hash of the applied state, unless
+ * that state is quarantined. */
 static struct blob *about_now(const struct replica *r, uint64_t slot)
 {
     struct checkpoint_about about = {
@@ -45,8 +46,9 @@ static struct blob *about_now(const struct replica *r, uint64_t slot)
     return written;
 }
 
-/* Release 0.1 saves the barrier only in the state. Too high a ballot would discard chosen values,
- * so it is not taken from a state that is known to be wrong. */
+/* Returns the barrier of a loaded checkpoint. Release 0.1 saves it only in the state. It is not
+ * taken from a state that is known to be wrong, because too high a ballot would discard chosen
+ * values. */
 static uint64_t barrier_of(const struct replica *r, const struct checkpoint_about *about)
 {
     if (about->barrier != 0 || about->wrong_at != 0)
@@ -133,7 +135,7 @@ bool saving_is_first(const struct replica *r)
            paxos_applied(r->paxos) == 0;
 }
 
-/* The new state is durable: from now on it is the state. */
+/* Replaces the state with the transferred one, which is durable. */
 static void install(struct replica *r, uint64_t slot)
 {
     struct paxos_event e = {.kind = PAXOS_EVENT_INSTALL, .now_ns = r->now_ns, .slot = slot};
@@ -166,8 +168,8 @@ static void arrived(struct replica *r)
         install(r, in->slot);
     } else if (!trusted || (paxos_lost(r->paxos) ? in->slot < paxos_needs(r->paxos)
                                                  : in->slot <= paxos_applied(r->paxos))) {
-        /* The log was found elsewhere, or the state, or its sender's, turned out to be wrong
-         * meanwhile. */
+        /* Drop the snapshot. Meanwhile the log has caught up, the snapshot has become too old, or
+         * its sender's state has turned out to be wrong. */
         transfer_end(&r->snapshots);
     }
 }

@@ -47,7 +47,7 @@ void sharing_hello(struct replica *r)
     r->sharing.look_at_ns = 0;
 }
 
-/* Returns whether it sent one. */
+/* Sends the peer the next list that it has not been sent. Returns false if it sent none. */
 static bool send_next(struct replica *r, uint32_t place)
 {
     uint32_t id = replica_members(r)->members[place].id;
@@ -69,7 +69,8 @@ static bool send_next(struct replica *r, uint32_t place)
     return true;
 }
 
-/* The first list after this change that the state lacks and would take, or NULL. */
+/* Returns the first list after change number `change` that the state lacks and would accept, or
+ * NULL. */
 static const struct revocation *next_unstored(const struct replica *r, uint64_t change)
 {
     const struct revocation *next;
@@ -81,7 +82,8 @@ static const struct revocation *next_unstored(const struct replica *r, uint64_t 
     return next;
 }
 
-/* Returns whether it queued one. A full queue is tried again at the next look. */
+/* Queues the next list that the state lacks, and returns true if it did. If the queue is full, the
+ * next check tries again. */
 static bool propose_next(struct replica *r)
 {
     struct sharing *s = &r->sharing;
@@ -114,7 +116,8 @@ void sharing_step(struct replica *r)
     if (state_changes != s->state_changes) {
         s->state_changes = state_changes;
         s->look_at_ns = 0;
-        /* The next start must know the list before it has heard which entries are chosen. */
+        /* Write a checkpoint, because the next start must know the list before it has heard which
+         * entries are chosen. */
         replica_want_checkpoint(&r->engine);
     }
     if (r->now_ns < s->look_at_ns)

@@ -1,9 +1,9 @@
 /* sharing.h - spreads certificate revocation lists to all members, and into the state.
  *
  * A replica knows the lists of its state, those of its own files and those that peers sent. It
- * sends each to every peer when it learns of it and on every new link. That needs no leader, and a
- * member that joins or was away gets the lists without waiting for the state. The leader puts what
- * the state lacks into the log, so that backups have it too.
+ * sends each list to every peer when it learns of the list, and again on every new link. That needs
+ * no leader, and a member that joins or was away gets the lists without waiting for the state. The
+ * leader puts what the state lacks into the log, so that backups have it too.
  *
  * Only programs of LEVEL_BOUNDS get the messages, and only a cell of that level stores lists. */
 #ifndef COORD_REPLICA_SHARING_H
@@ -15,8 +15,9 @@
 struct replica;
 
 enum {
-    SHARING_LOOK_MS = 250,    /* between checks for a new leader, level or snapshot */
-    SHARING_REPEAT_MS = 5000, /* while the state lacks a list: a peer may have dropped it */
+    SHARING_LOOK_MS = 250, /* the interval of checks for a new leader, level or snapshot */
+    /* The interval of resends while the state lacks a list, which a peer may have dropped. */
+    SHARING_REPEAT_MS = 5000,
 };
 
 struct sharing {

@@ -45,7 +45,7 @@ static void copy_requests(const struct service *sv, struct replica_stats *f)
 
     f->reads = a->reads;
     f->writes = a->writes;
-    /* Each of the finer buckets lies within one of ours. */
+    /* Each bucket of the activity lies within one bucket of the histogram. */
     for (uint32_t i = 0; i < ACTIVITY_BUCKETS; i++)
         f->write_times.counts[histogram_bucket(activity_bucket_us(i) - 1)] += a->latencies[i];
     f->write_times.sum_us = a->latencies_us;
@@ -59,7 +59,7 @@ static void copy_requests(const struct service *sv, struct replica_stats *f)
     f->sessions_expired = a->sessions_expired;
 }
 
-/* A limit of 0 forbids something, and is not a quota that fills up. */
+/* A limit of 0 is left out, because it forbids something and does not fill up. */
 static void copy_quotas(const struct service *sv, struct replica_stats *f)
 {
     for (uint32_t scope = 0; scope < QUOTA_SCOPES; scope++) {

@@ -1,7 +1,7 @@
 /* stats.h - a copy of a replica's counters and gauges, for metrics.
  *
- * Nothing depends on them. Taking the copy visits the members, the quotas and locks with waiters,
- * but no session, node or watch. Counters start at 0 with the replica. Pure. */
+ * No decision depends on them. Taking the copy visits the members, the quotas and locks with
+ * waiters, but no session, node or watch. Counters start at 0 with the replica. Pure. */
 #ifndef COORD_REPLICA_STATS_H
 #define COORD_REPLICA_STATS_H
 
@@ -26,9 +26,9 @@ struct replica_stats {
     bool leads;
     uint64_t epoch, elections, leader_changes;
     uint32_t level, voters_count, priority;
-    int64_t quorum_trip_ns; /* 0: unknown, or it has no vote */
+    int64_t quorum_trip_ns; /* 0: unknown, or this member has no vote */
     uint32_t voters_alive;  /* only if `leads` */
-    int failures_tolerated; /* likewise */
+    int failures_tolerated; /* only if `leads` */
     struct peer_stats peers[CELL_MEMBERS_MAX];
     uint32_t peers_count;
     bool byzantine; /* if false, `view` and `liars` are 0 */

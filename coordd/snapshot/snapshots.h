@@ -17,8 +17,9 @@ struct snapshots {
     const struct replica_config *config;
     struct budget *budget;
     transfer_encoder *encode;
-    bool distrusts_peers; /* one may ask for a chunk for ever, to keep a checkpoint open */
-    struct state *state;  /* transfer_install replaces it */
+    /* A peer may lie, and ask for a chunk for ever to keep a checkpoint open. */
+    bool distrusts_peers;
+    struct state *state; /* transfer_install replaces it */
 
     struct effects *out; /* the replica sets both at the start of each step */
     int64_t now_ns;
