@@ -5,7 +5,8 @@
 
 enum { SURPRISE_MS = 5 };
 
-/* Other routes may have grown too. Until they are timed again, a member seems nearer than it is. */
+/* If a round trip has more than doubled, asks all peers for a Hello, because other routes may have
+ * grown too. Until they are timed again, a member seems nearer than it is. */
 static void ask_all_if_grown(struct paxos *p, int64_t before_ns, int64_t trip_ns)
 {
     if (before_ns != 0 && trip_ns > 2 * before_ns + ms_to_ns(SURPRISE_MS))
@@ -23,12 +24,13 @@ void distance_on_answer(struct paxos *p, uint32_t place, int64_t sent_ns)
     ask_all_if_grown(p, link->earlier_ns, link->latest_ns);
 }
 
-/* `negated` has the negative round trip of each place, or -NEVER_NS. */
+/* Returns the round trip to the nearest quorum, or 0 if it is not known. `negated` has the negative
+ * round trip of each place, or -NEVER_NS. */
 static int64_t to_a_quorum(const struct paxos *p, int64_t *negated)
 {
     int64_t trip_ns;
 
-    if (p->membership.quorums.voters == 0) /* a member that is behind may not know them */
+    if (p->membership.quorums.voters == 0) /* a lagging member may not know the voters */
         return 0;
     negated[p->membership.self] = 0;
     trip_ns = -quorum_accepted_since(&p->membership.quorums, negated);

@@ -6,7 +6,7 @@
 
 _Static_assert(FLOW_ENTRIES_MAX + MESSAGE_ENTRIES_MAX <= FLOW_RING, "lengths has room");
 
-/* Of a gap: what closes it was not sent yet. */
+/* The value of gap_round until the first entry that closes the gap has been sent again. */
 #define GAP_ROUND_OPEN UINT64_MAX
 
 static uint64_t higher(uint64_t a, uint64_t b)
@@ -39,7 +39,7 @@ static bool drains(const struct flow *f)
     return f->doubt.lasted_ns >= ms_to_ns(FLOW_DRAIN_MS);
 }
 
-/* Of those in flight. */
+/* Returns the bytes of all entries in flight except the last. */
 static uint64_t bytes_before_last(const struct flow *f)
 {
     return f->next == f->anchor + 1 ? 0 : f->flight_bytes - f->lengths[(f->next - 1) % FLOW_RING];
@@ -93,8 +93,9 @@ static bool is_slower(const struct flow *f, int64_t trip_ns)
     return trip_ns - f->fastest_ns > ms_to_ns(FLOW_NOISE_MS) + f->fastest_ns / 16;
 }
 
-/* A standing queue that passed for distance would open the window further each time, until the
- * heartbeats came too late for the lease (FC3). */
+/* Updates fastest_ns with a round trip. It rises only if the link has had no queue (FC3). If a
+ * standing queue were mistaken for distance, the window would open further each time, until the
+ * heartbeats came too late for the lease. */
 static void time_trip(struct flow *f, int64_t sent_ns, int64_t now_ns)
 {
     struct flow_doubt *doubt = &f->doubt;
@@ -129,7 +130,7 @@ bool flow_on_answer(struct flow *f, int64_t sent_ns, int64_t answered_ns, int64_
     return f->fastest_ns != before_ns;
 }
 
-/* Slots to here are in flight no more; what is to be sent next is at least behind them. */
+/* Removes the entries up to `slot` from those in flight, and moves `next` past `slot`. */
 static void land(struct flow *f, uint64_t slot)
 {
     while (f->anchor < slot && f->anchor + 1 < f->next)
@@ -137,13 +138,14 @@ static void land(struct flow *f, uint64_t slot)
     f->anchor = higher(f->anchor, slot);
     if (f->next <= f->anchor) {
         f->next = f->anchor + 1;
-        f->read_token = 0; /* it would wait for this disk to read what it has */
+        f->read_token = 0; /* the follower already has the entry that is being read */
     }
 }
 
-/* Of the `before` bytes that filled a window, some have landed. In each round trip the window of
- * bytes doubles while messages queue for less than an eighth of the lease, and halves if they queue
- * for more than a third. If the number of entries was the limit, it can only shrink. */
+/* Adapts a window that was full with `before` bytes, some of which the follower has now stored. In
+ * each round trip the window of bytes doubles while messages queue for less than an eighth of the
+ * lease, and halves if they queue for more than a third. If the number of entries was the limit, it
+ * can only shrink. */
 static void adapt_window(struct flow *f, uint64_t before, uint32_t lease_ms, uint32_t heartbeat_ms)
 {
     int64_t queued_ns = f->stalest_ns - f->fastest_ns - ms_to_ns(heartbeat_ms);
@@ -171,7 +173,7 @@ void flow_on_held(struct flow *f, uint64_t held, uint32_t lease_ms, uint32_t hea
 
 /* ---- sending again ---- */
 
-/* Nothing counts as in flight: what is behind `held` is sent again. */
+/* Forgets all entries in flight, so that the entries after `held` are sent again. */
 static void go_back(struct flow *f, uint64_t held)
 {
     f->anchor = held;
@@ -188,9 +190,9 @@ static void start_over(struct flow *f, uint64_t held, int64_t now_ns)
     f->progress_ns = now_ns;
 }
 
-/* Every message behind a gap reports it. One rewinding is enough, unless the follower has seen a
- * message that left behind what was sent again: else two in flight beget four, and a narrow link
- * carries nothing but the same entries. */
+/* The follower reports a gap for every message after it. The leader goes back only once, unless the
+ * follower has seen a round that was sent after the resent entries. Otherwise each duplicate would
+ * cause more duplicates, until a narrow link carried nothing else. */
 bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round)
 {
     if (f->next <= held + 1 || (f->gap_held == held && round <= f->gap_round))
@@ -206,14 +208,14 @@ void flow_on_link(struct flow *f, uint64_t held, int64_t now_ns)
     start_over(f, held, now_ns);
 }
 
-/* Until it has answered what left behind them, the entries may be on their way. Sent again all the
- * same, they would keep a narrow link from ever carrying anything else. */
+/* Entries are overdue only once the follower has answered a round that was sent after them. Until
+ * then they may still be in transit, and resending them would clog a narrow link. */
 bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns)
 {
     if (f->next == f->anchor + 1 || f->arrived_ns <= f->progress_ns ||
         now_ns - f->arrived_ns <= ms_to_ns(FLOW_RESEND_MS))
         return false;
-    /* Its disk is full or stands still, or the link lost something. */
+    /* The follower's disk is full or hangs, or the link has lost a message. */
     if (!f->probing)
         f->overdue_bytes = f->flight_bytes;
     f->probing = true;

@@ -1,8 +1,8 @@
 /* flow.h - flow control: how much a leader may send to one follower, and when it resends.
  *
- * A link keeps the order, so a heartbeat waits behind the entries. The window of bytes therefore
- * starts small and follows what the link delivers. leader.c decides what is sent and what is
- * chosen. Safety does not depend on this file. Design: docs/internals/protocol.md.
+ * A link keeps the order, so a heartbeat waits for the entries that were sent before it. The window
+ * of bytes therefore starts small and follows what the link delivers. leader.c decides what is sent
+ * and what is chosen. Safety does not depend on this file. Design: docs/internals/protocol.md.
  *
  * Invariants:
  *   FC1  an entry leaves only while the bytes in flight are below the window, and the window is
@@ -26,8 +26,8 @@ enum {
 };
 
 /* If all answers are slower than fastest_ns, the route may have become longer. But the answers may
- * also have waited for a sync, or behind entries. These steps rule out those causes in turn.
- * FLOW_SAMPLE_AFTER_MS, FLOW_AGE_MS and FLOW_DRAIN_MS count from the first slower answer. */
+ * also have waited for a sync, or for entries on the link. These steps rule out those causes in
+ * turn. FLOW_SAMPLE_AFTER_MS, FLOW_AGE_MS and FLOW_DRAIN_MS count from the first slower answer. */
 enum {
     FLOW_NOISE_MS = 5,           /* a slower answer exceeds fastest_ns by this plus a sixteenth */
     FLOW_SAMPLE_AFTER_MS = 1000, /* the follower gets extra heartbeats, which wait for no sync */

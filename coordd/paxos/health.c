@@ -16,7 +16,7 @@ void health_on_progress(struct paxos *p)
 void health_on_announcement(struct paxos *p, uint64_t chosen)
 {
     if (p->now_ns - p->announcement.heard_ns > ms_to_ns(FITNESS_LAG_MS))
-        p->pace = (struct pace){0}; /* it may have missed any amount */
+        p->pace = (struct pace){0}; /* this member may have missed any number of slots */
     p->announcement = (struct paxos_announcement){chosen, p->now_ns};
     health_on_progress(p);
 }
@@ -28,7 +28,8 @@ void health_on_accepted(struct leader_peer *peer, const struct message *m, int64
     if (m->round <= peer->answered_round)
         return;
     histogram_add(&peer->round_trips, trip_ns);
-    /* It falls at once and rises slowly, so that one late answer does not make a link slow. */
+    /* The estimate falls at once and rises slowly, so that one late answer does not mark a link as
+     * slow. */
     peer->trip_ns = ns_min(trip_ns, peer->trip_ns + (trip_ns - peer->trip_ns) / TRIP_RISE_SAMPLES);
 }
 

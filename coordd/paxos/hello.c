@@ -79,8 +79,9 @@ static void set_peer(struct paxos *p, uint32_t place, struct hello h)
         p->hellos.current_mask |= 1u << place;
 }
 
-/* Runs before up_mask changes. A guest's link is reported again when it becomes a member. Its Hello
- * still counts then, or the positions that follow it would be dropped (HE1). */
+/* This runs before up_mask changes. A guest's link is reported again when the guest becomes a
+ * member. Its Hello must still count then, or the positions that follow it would be dropped
+ * (HE1). */
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
 {
     if (!up || (p->up_mask >> place & 1) == 0)
@@ -130,7 +131,8 @@ static bool decode(struct slice bytes, struct hello *h, bool *ret_asks, struct c
     return !r.failed;
 }
 
-/* The table of positions names only bound directories, and outlives a lost state. */
+/* True if `list` names a data directory that this member's table of positions knows. That table
+ * names only bound directories, and outlives a lost state. */
 static bool knows_a_directory(const struct paxos *p, const struct cell_config *list)
 {
     const uint64_t *known = p->rollback.table.incarnations;
@@ -141,7 +143,8 @@ static bool knows_a_directory(const struct paxos *p, const struct cell_config *l
     return false;
 }
 
-/* A server left over from an earlier cell with the same id must not remove our members. */
+/* True if `list` belongs to this founding of the cell. A server left over from an earlier cell with
+ * the same id must not remove our members. */
 static bool is_ours(const struct paxos *p, const struct cell_config *list)
 {
     const struct cell_config *own = &p->membership.list;
@@ -175,7 +178,7 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
         return;
     if (h.version > p->membership.list.version && list.level <= p->config.level)
         take_list(p, e->from, &list, out);
-    if (asks) /* a first question is returned, so that both sides time a round trip */
+    if (asks) /* the answer to a first question asks back, so that both sides time a round trip */
         send_with_echo(p, 0, e->from, h.sent_ns != 0 && h.echo_ns == 0, h.sent_ns, out);
     place = membership_index(&p->membership, e->from);
     if (place < 0 || h.level < p->record.level ||
@@ -195,8 +198,9 @@ void hello_on_message(struct paxos *p, const struct paxos_event *e, struct paxos
         leader_found(p, out);
 }
 
-/* A message can precede the Hello of a current program, and release 0.1 sends no Hello. So the
- * peer is called old only if it is still ignored after it has been asked several times. */
+/* Treats the peer as down (HE1). A message can precede the Hello of a current program, and release
+ * 0.1 sends no Hello. So the peer is logged as too old only if it is still ignored after it has
+ * been asked several times. */
 void hello_ignore(struct paxos *p, uint32_t place, struct paxos_effects *out)
 {
     if ((p->hellos.ignored_mask >> place & 1) == 0) {

@@ -3,9 +3,10 @@
 
 #include "coordd/paxos/core.h"
 
-enum { TRIP_SAMPLES = 4 }; /* that the smoothed round trip is mostly made of */
+enum { TRIP_SAMPLES = 4 }; /* each new sample has a weight of 1/4 in the smoothed round trip */
 
-/* The part of a follower's time that has certainly not passed when ours has. */
+/* Returns `ms` in ns, less the margin for clock rates. Until that time has passed here, `ms` has
+ * certainly not passed at a follower. */
 static int64_t certain_ns(const struct paxos *p, uint32_t ms)
 {
     return ms_to_ns(ms) - (int64_t)ms * 2 * p->config.rate_ppm;
@@ -46,7 +47,8 @@ static bool followers_hold_all(const struct paxos *p)
     return true;
 }
 
-/* A quiet cell leaves out every second heartbeat, if most of the lease remains for delays. */
+/* Returns the interval between heartbeats. A quiet cell doubles it, if most of the lease then
+ * remains for delays. */
 static uint32_t heartbeat_ms(const struct paxos *p)
 {
     uint32_t ms = p->config.heartbeat_ms;
@@ -88,8 +90,9 @@ void lease_asked(struct paxos *p)
     l->lease.renew_ns = p->now_ns + ns_max(half_ns, ms_to_ns(LEADER_ROUND_MIN_MS));
 }
 
-/* A grant that arrives with less than half of its firm part is of little use. The next round then
- * allows for that trip at once, or readers would wait for several rounds. */
+/* Updates the smoothed round trip. A grant that arrives with less than half of its firm part left
+ * is of little use. Such a trip therefore replaces the estimate at once, or readers would wait for
+ * several rounds. */
 static void measure(struct paxos *p, int64_t trip_ns)
 {
     struct leader_lease *lease = &p->leader.lease;

@@ -4,7 +4,7 @@
  * Invariants:
  *   RC1  a member promises no ballot of a configuration that it has never applied.
  *   RC2  a candidate or leader votes in its ballot's configuration, and has applied no later one.
- *   RC3  no slot behind a change of voters is chosen in a ballot of the earlier configuration.
+ *   RC3  no slot after a change of voters is chosen in a ballot of the earlier configuration.
  *   RC4  the leader's lease ends before any member can learn that the change is chosen. */
 #include "coordd/paxos/core.h"
 #include "libcoord/base/check.h"
@@ -24,7 +24,8 @@ static void clear_place(struct paxos *p, uint32_t place, struct paxos_effects *o
     leader_clear_place(p, place, p->acceptor.chosen);
 }
 
-/* The old list stays: another member may have our place in the new one. */
+/* Stops this member after its removal. It keeps the old list, because another member may have its
+ * place in the new one. */
 static void leave(struct paxos *p, struct paxos_effects *out)
 {
     become_follower(p, out);
@@ -80,8 +81,8 @@ void reconfigure_applied(struct paxos *p, struct paxos_effects *out)
     if (entered || (p->role != PAXOS_FOLLOWER && !membership_votes(m, m->self)))
         become_follower(p, out);
     reconfigure_adopt(p, &m->applied, out);
-    /* After a power cut of all, a member must not find itself in a configuration below its own
-     * promise: nobody could stand any more. */
+    /* Save how far the log is chosen. Otherwise, after a power cut of all members, each could
+     * restart in a configuration below its own promise, and none could be a candidate. */
     if (p->record.chosen < m->applied.voters_slot)
         record_save(p, out);
     election_inherit(p, out);
@@ -141,7 +142,8 @@ void reconfigure_propose(struct paxos *p, const struct cell_config *wanted,
 
 enum { RELINK_MS = 2000 }; /* after a partition, the links do not all return at once */
 
-/* The time without a link counts too, or each new leader would postpone a replacement. */
+/* Returns since when the peer has been silent. Time without a link before this leader's term counts
+ * too, or each new leader would postpone a replacement. */
 static int64_t silent_since_ns(const struct paxos *p, uint32_t place)
 {
     const struct leader_peer *peer = &p->leader.peers[place];

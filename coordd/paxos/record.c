@@ -57,7 +57,8 @@ void record_raise(struct paxos *p, uint32_t level, struct paxos_effects *out)
     record_save(p, out);
 }
 
-/* The log has no gaps, and the commands of a level follow its first list. */
+/* Raises the stored level before entries with a member list are stored. That is early enough,
+ * because the log has no gaps, and the commands of a level follow its first list. */
 void record_before_entries(struct paxos *p, const struct message *m, struct paxos_effects *out)
 {
     for (uint32_t i = 0; i < m->entries_count; i++)

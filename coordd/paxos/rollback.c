@@ -46,7 +46,8 @@ struct blob *paxos_positions(const struct paxos *p)
     return bytes;
 }
 
-/* True if it is news. A directory that is not bound yet may still be replaced. */
+/* Raises a member's position in the table, and returns true if the table has changed. It ignores a
+ * directory that is not bound yet, because that may still be replaced. */
 static bool record(struct paxos *p, uint32_t index, struct position position)
 {
     struct rollback_table *table = &p->rollback.table;
@@ -85,7 +86,7 @@ static void send_table(struct paxos *p, uint32_t to_mask, struct paxos_effects *
 
 /* ---- the verdict on this member ---- */
 
-/* The highest position that this directory can account for. */
+/* Returns the highest position that this directory's log and promise account for. */
 static struct position own_position(const struct paxos *p)
 {
     const struct acceptor *a = &p->acceptor;
@@ -128,8 +129,9 @@ static void check_self(struct paxos *p, const struct rollback_table *table,
     }
 }
 
-/* Every quorum that this member was part of includes a peer that has been heard. Another copy may
- * have forgotten the same votes, so it counts only when no member is left to ask. */
+/* True if every quorum that this member was part of includes a peer that has been heard. A peer
+ * that is itself a copy may have forgotten the same votes, so it counts only when all members have
+ * been heard. */
 static bool heard_enough(const struct paxos *p)
 {
     const struct membership *m = &p->membership;
@@ -141,8 +143,8 @@ static bool heard_enough(const struct paxos *p)
            (!quorum_accepted(&quorums, rest) && !quorum_prepared(&quorums, rest));
 }
 
-/* The only voter has no witness in its quorum. Its spares know its votes, and may have become
- * voters since the copy was made. */
+/* True if this member is the only voter, and has not heard all its spares. No other voter knows its
+ * votes. Its spares do, and they may have become voters since the copy was made. */
 static bool awaits_spares(const struct paxos *p)
 {
     const struct membership *m = &p->membership;
@@ -171,7 +173,7 @@ void rollback_start(struct paxos *p, struct paxos_effects *out)
     if (r->table.verdict == ROLLBACK_OUTDATED)
         halt(p, out);
     else
-        check_self(p, &r->table, out); /* log.db alone may have been put back */
+        check_self(p, &r->table, out); /* only log.db may be an old copy */
     if (r->table.verdict == ROLLBACK_UNCONFIRMED)
         paxos_effects_note(out, PAXOS_NOTE_COPY, p->config.self);
 }
@@ -227,15 +229,17 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
     }
 }
 
-/* Any message will do: the peer's table, if it has one, came before it. */
+/* Any message counts as heard, because the peer sends its table first on each link, if it has
+ * one. */
 void rollback_on_heard(struct paxos *p, uint32_t from, const struct message *m)
 {
     p->rollback.heard_mask |= 1u << from;
     p->rollback.leader_heard |= m->kind == MESSAGE_ACCEPT;
 }
 
-/* A running original takes its links back within ROLLBACK_CONFIRM_MS. Peers that can elect a
- * leader without the copy get time for that: their logs may hold votes that their tables lack. */
+/* Returns how long a copy waits before it votes. A running original takes its links back within
+ * ROLLBACK_CONFIRM_MS. If the peers can elect a leader without the copy, they get time for that,
+ * because their logs may hold votes that their tables lack. */
 static int64_t confirm_delay_ms(const struct paxos *p)
 {
     const struct rollback *r = &p->rollback;
@@ -274,7 +278,8 @@ void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
 
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m)
 {
-    /* Release 0.1 never says `unlogged`. Before the barrier it may hold rows of older ballots. */
+    /* Release 0.1 never sets `unlogged`. Below the barrier, such a follower may hold rows of older
+     * ballots. */
     bool logged = !m->unlogged && m->held >= p->leader.barrier_slot;
 
     if (record(p, from, (struct position){m->ballot, logged ? m->held : 0}))
@@ -311,8 +316,8 @@ void rollback_share(struct paxos *p, struct paxos_effects *out)
     broadcast(p, out);
 }
 
-/* The first write after a pause may be all that a snapshot lacks, however old that is. Its votes
- * are shared before the client is answered. */
+/* The positions of the first write after a pause are shared before the client is answered. Even a
+ * very old copy of a directory may lack only that write. */
 void rollback_on_chosen(struct paxos *p, struct paxos_effects *out)
 {
     struct rollback *r = &p->rollback;
@@ -322,8 +327,9 @@ void rollback_on_chosen(struct paxos *p, struct paxos_effects *out)
     r->chosen_ns = p->now_ns;
 }
 
-/* A follower passes news on only when it has lost its leader. That is in time: its Prepare or
- * Promise waits for the disk, and so leaves in a later step. */
+/* A follower sends a member that member's raised row only when it has lost its leader. That is
+ * early enough, because its Prepare or Promise waits for the disk, and so leaves in a later
+ * step. */
 void rollback_tick(struct paxos *p, struct paxos_effects *out)
 {
     uint32_t untold = p->rollback.untold_mask & p->up_mask;

@@ -1,10 +1,10 @@
 /* rollback.h - detects a member whose data directory went back in time.
  *
  * A directory restored from a snapshot, or a cloned machine, has the right incarnation but has
- * forgotten votes. Each member therefore keeps a table with the latest position that it has
- * heard of each member. It sends the table first on every link, and the leader broadcasts
- * changes. A member that finds itself behind its own row halts, before it has read anything
- * else from that link.
+ * forgotten votes. Each member therefore keeps a table with the latest position that it has heard
+ * of each member. It sends the table first on every link, and the leader broadcasts changes. A
+ * member that finds its log older than its own row halts, before it has read anything else from
+ * that link.
  *
  * Each member checks its own row, and no peer judges it. A late message can understate a
  * position, but the member's own log cannot.

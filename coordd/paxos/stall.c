@@ -26,7 +26,8 @@ void stall_on_sent(struct paxos *p, uint32_t place)
 {
     struct leader_peer *peer = &p->leader.peers[place];
 
-    if (peer->flow.next > peer->held + 1) /* after a restart it is also sent what it has */
+    /* A restarted follower is also sent entries that it has. */
+    if (peer->flow.next > peer->held + 1)
         peer->stall.owed_ns = ns_min(peer->stall.owed_ns, p->now_ns);
 }
 
@@ -39,7 +40,8 @@ void stall_on_held(struct paxos *p, uint32_t place)
 {
     struct leader_peer *peer = &p->leader.peers[place];
 
-    if (peer->stall.owed_ns != NEVER_NS) { /* else it came untimed, as a snapshot does */
+    /* Otherwise the write was not timed, as with a snapshot. */
+    if (peer->stall.owed_ns != NEVER_NS) {
         peer->stall.was_slow = is_overdue(p, peer);
         peer->stall.stored_ns = p->now_ns;
     }
@@ -54,7 +56,8 @@ bool stall_is_stuck(const struct paxos *p, uint32_t place)
            peer->fitness == FITNESS_DISK_FULL;
 }
 
-/* One that lags has had no chance to show that it is quick again. */
+/* A lagging follower counts as slow for longer, because it has had no chance to show that it is
+ * quick again. */
 bool stall_is_slow(const struct paxos *p, uint32_t place)
 {
     const struct leader_peer *peer = &p->leader.peers[place];
@@ -84,10 +87,10 @@ static bool most_disks_hang(const struct paxos *p)
     return hung != 0 && !quorum_accepted(&p->membership.quorums, ~hung);
 }
 
-/* Could a quorum get on under another leader? A follower that answers counts if it is not slow, and
- * has stored something since `stored_ns`. A silent one counts if it is cut off from this leader,
- * but not from a follower that answers. One that is linked and silent may be storing its promise.
- */
+/* True if a quorum could make progress under another leader. A follower that answers counts if it
+ * is not slow, and has stored something since `stored_ns`. A silent one counts if it is cut off
+ * from this leader, but not from a follower that answers. One that is linked and silent does not
+ * count, because it may be storing its promise. */
 static bool another_would_do_better(const struct paxos *p, int64_t stored_ns)
 {
     uint32_t able = 0, answering = 1u << p->membership.self, linked = 0;
@@ -123,14 +126,15 @@ bool paxos_stays_after_stall(const struct paxos *p)
     return p->now_ns < stays_until_ns(p);
 }
 
-/* After a stall of all disks, the leader's own gets the full time to return. */
+/* Returns since when the leader's disk counts as silent. After a stall of all disks, the leader's
+ * disk gets the full time to recover. */
 static int64_t own_disk_silent_since_ns(const struct paxos *p)
 {
     return ns_max(ns_max(p->disk_ns, p->leader.stall.excused_ns), stays_until_ns(p));
 }
 
-/* What the followers stored earlier says nothing: their disks may have slowed down with this one.
- */
+/* Returns the time from which the followers' writes count in a trial of their disks. Earlier writes
+ * prove nothing, because their disks may have slowed down together with the leader's. */
 static int64_t trial_begins_ns(const struct paxos *p)
 {
     return own_disk_silent_since_ns(p) + lease_ns(p) * LEADER_STALL_LEASES / 2;

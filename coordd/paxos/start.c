@@ -90,7 +90,8 @@ static const char *take_members(struct paxos *p)
     p->stopped = record.removed;
     self = cell_find(&record.list, p->config.self);
     if (self != NULL && self->joined_slot != 0) {
-        /* It cannot replay the founding, so it starts from a snapshot that lists it. */
+        /* A member that has joined cannot replay the founding, so it starts from a snapshot that
+         * lists it. */
         p->mute_through = self->joined_slot;
         p->lost = true;
     } else {
@@ -124,7 +125,8 @@ enum err paxos_new(const struct paxos_config *config, struct paxos **ret, const 
         p->lost = true;
     }
     if (config->floor > 0) {
-        /* Without a checkpoint it begins there, but lacks what the state was. */
+        /* The log begins at the floor. Until a checkpoint is loaded, the member lacks the state at
+         * that slot. */
         log_restart(&p->acceptor.log, config->floor);
         p->acceptor.floor = p->acceptor.chosen = p->acceptor.held = p->applied = config->floor;
         p->lost = true;
@@ -163,8 +165,9 @@ enum err paxos_load_checkpoint(struct paxos *p, uint64_t slot, struct slice memb
     log_restart(&a->log, slot);
     a->chosen = a->held = p->applied = slot;
     p->lost = learner_is_mute(p);
-    /* Rows up to here may be older than what was chosen: the checkpoint became durable
-     * on another thread than they, or came from another member. Nobody gets them. */
+    /* Raise the floor to the checkpoint, so that no peer is sent the rows below it. They may hold
+     * older values than the chosen ones, because another thread wrote the checkpoint, or it came
+     * from another member. */
     if (!p->lost && slot > p->config.floor)
         p->floor_owed = slot;
     return ERR_OK;

@@ -40,8 +40,9 @@ void paxos_set_wall(struct paxos *p, int64_t now_ns, int64_t wall_ms, bool is_us
         p->hellos.repeat_at_ns = ns_min(p->hellos.repeat_at_ns, now_ns);
 }
 
-/* Every majority has a correct clock. The report of a member that has been down for weeks would
- * widen the range by hours, and no outage would then count towards a kept lock. */
+/* Returns the mask of the reports to use: only the recent ones if they and this member make a
+ * majority, since every majority has a correct clock. The report of a member that has been down for
+ * weeks would widen the range by hours, and no outage would then count towards a kept lock. */
 static uint32_t reports_that_count(const struct paxos *p, int64_t now_ns)
 {
     uint32_t known = p->walls.known_mask & p->membership.servers;
@@ -59,7 +60,8 @@ struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wal
 
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct wall_report *report = &p->walls.reports[i];
-        /* Its sender has advanced it too, since it last read its wall clock. */
+        /* The sender has also extrapolated its time, for up to PAXOS_WALL_EVERY_MS since it read
+         * its wall clock. */
         int64_t age_ms = (now_ns - report->heard_ns) / NS_PER_MS + PAXOS_WALL_EVERY_MS;
         int64_t drift_ms = age_ms * rate_ppm / (MILLION - rate_ppm);
 
