@@ -59,7 +59,8 @@ static bool matches_any(const char *name, const char *const *patterns)
     return false;
 }
 
-/* Only if it is of this type; symbolic links are not followed. */
+/* Removes the permissions of group and others from an entry, if it has this type. Symbolic links
+ * are not followed. */
 static bool restrict_entry(DIR *directory, const char *name, mode_t type)
 {
     const mode_t others = S_IRWXG | S_IRWXO;

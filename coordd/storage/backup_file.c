@@ -126,7 +126,7 @@ static enum store_result unreadable(int rc, const char *table, char *why, size_t
     return rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN ? STORE_FAILED : STORE_CORRUPT;
 }
 
-/* Takes the descriptor over. */
+/* Opens a plain backup, and takes ownership of `fd`. */
 static enum store_result open_plain(int fd, struct backup_file **ret, char *why, size_t why_bytes)
 {
     struct backup_file *f = check_calloc(1, sizeof *f);

@@ -11,8 +11,8 @@ enum { BACKUP_NAME_BYTES = 256, BACKUP_WHY_BYTES = 512 };
 /* The row of the table `backup`. */
 struct backup_info {
     uint8_t cell[16];
-    char name[BACKUP_NAME_BYTES]; /* of the cell */
-    uint32_t member;              /* that made it */
+    char name[BACKUP_NAME_BYTES]; /* the cell's name */
+    uint32_t member;              /* the member that made the backup */
     uint32_t level;
     uint64_t epoch, slot, revision;
     uint64_t time_ms; /* Unix time of the snapshot, by that member's clock */
@@ -23,13 +23,15 @@ struct backup_info {
 
 struct backup_file;
 
-/* Opens read-only, and checks the length and checksum of the whole file. STORE_CORRUPT: damaged or
- * not a backup. STORE_MISMATCH: of a later format. Otherwise it cannot be read. */
+/* Opens the file read-only, and checks its length and checksum. Returns STORE_CORRUPT if it is
+ * damaged or not a backup, STORE_MISMATCH if it has a later format, and another error if it cannot
+ * be read. */
 MUST_USE enum store_result backup_file_open(const char *path, struct backup_file **ret, char *why,
                                             size_t why_bytes);
 void backup_file_close(struct backup_file *f); /* accepts NULL */
 const struct backup_info *backup_file_info(const struct backup_file *f);
-/* All records in key order, until `take` returns false. May be called repeatedly. */
+/* Passes each record to `take` in key order, until `take` returns false. May be called
+ * repeatedly. */
 MUST_USE enum store_result backup_file_read(struct backup_file *f, checkpoint_take_record *take,
                                             void *context, char *why, size_t why_bytes);
 

@@ -9,11 +9,13 @@
 
 enum { BACKUP_APPLICATION_ID = 0x436f7262 /* "Corb" */, BACKUP_FORMAT = 1 };
 
-/* Without file locks, which network file systems may lack. *ret is to be closed in any case. */
+/* Opens the database without file locks, which network file systems may lack. The caller closes
+ * *ret even after a failure. */
 int backup_connect(const char *path, int flags, sqlite3 **ret);
-/* Reads the whole file. False, and errno, if that fails. */
+/* Computes the checksum of the whole file. Returns false, with errno set, if a read fails. */
 bool backup_compute_seal(int fd, struct seal *ret);
-/* Reads the whole file, unless `take` stops. `take` and `ret_info` may be NULL. */
+/* Reads a plain backup, and passes each record to `take` until that returns false. `take` and
+ * `ret_info` may be NULL. */
 enum store_result backup_plain_read(int fd, checkpoint_take_record *take, void *context,
                                     struct backup_info *ret_info, char *why, size_t why_bytes);
 

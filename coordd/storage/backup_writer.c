@@ -14,7 +14,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/plain_backup.h"
 
-/* One large fsync at the end would delay the log's fsyncs on the same disk. */
+/* The writer syncs after this many bytes. One large fsync at the end would delay the log's fsyncs
+ * on the same disk. */
 enum { SYNC_EVERY_BYTES = 8 * 1024 * 1024 };
 
 /* `seal` is the first table, so its only value ends page 2: that is SEAL_OFFSET. The keys that the
@@ -36,7 +37,7 @@ static const char SCHEMA[] =
 struct backup_writer {
     const char *path; /* borrowed */
     int fd;
-    off_t plain_bytes; /* of a plain file so far; 0: it is a database */
+    off_t plain_bytes; /* the length of a plain file so far; 0: the file is a database */
     sqlite3 *db;       /* owned */
     sqlite3_stmt *put; /* owned */
     uint64_t records_count, unsynced_bytes;

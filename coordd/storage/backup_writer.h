@@ -10,7 +10,7 @@ struct backup_writer;
 
 /* Creates the file with mode 0600; it must not exist. `path` is borrowed. NULL on failure. */
 struct backup_writer *backup_writer_new(const char *path, char *why);
-/* The same for the form of libcoord/base/plain_backup.h. */
+/* Like backup_writer_new, but for the format of libcoord/base/plain_backup.h. */
 struct backup_writer *backup_writer_new_plain(const char *path, char *why);
 void backup_writer_free(struct backup_writer *w); /* accepts NULL */
 /* Adds records (coordd/contract/chunk.h). */

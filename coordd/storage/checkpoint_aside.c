@@ -1,10 +1,10 @@
-/* checkpoint_aside.c - what becomes of a damaged state.db: it is kept under another name, and a
- * new one is made, which gets its state from the other members.
+/* checkpoint_aside.c - keeps a damaged state.db under another name. A new state.db then gets its
+ * state from the other members.
  *
- * Until that has come, what was set aside may be the last that anybody has, if it happens to
- * all members, and for a reason that passes. So nothing takes its place before: the file
- * AWAITED tells that the present state.db was made beside one that was set aside, and has had no
- * state yet. If it is damaged in its turn, it is what goes. */
+ * If the same temporary fault hits all members, the file that was set aside may be the last copy of
+ * the state. So it is not replaced until a state has arrived. The file AWAITED marks a state.db
+ * that was created beside a damaged one and has had no state yet. If that state.db is damaged too,
+ * it is deleted instead of being set aside. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +33,8 @@ static enum store_result name_all(const char *directory, struct names *n, char *
     return directory_paths(directory, all, sizeof all / sizeof all[0], why, why_bytes);
 }
 
-/* The -wal keeps its old name until the database has its new one: each is whole with it. */
+/* Renames the database and links its WAL to the matching name. The WAL keeps its old name too, so
+ * the database has its WAL under either name after a crash. */
 static enum store_result keep(const struct names *n, char *why, size_t why_bytes)
 {
     enum store_result r = directory_remove(n->aside_wal, why, why_bytes);
@@ -53,7 +54,7 @@ enum store_result checkpoint_set_aside(const char *directory, char *why, size_t 
                                      : keep(&n, why, why_bytes);
     if (r == STORE_OK)
         r = directory_sync(directory, why, why_bytes);
-    /* Without the database, nothing is made of a -wal that is left. */
+    /* A WAL that a crash leaves here is harmless, because its database is gone. */
     return r == STORE_OK ? directory_remove(n.wal, why, why_bytes) : r;
 }
 
@@ -72,7 +73,8 @@ enum store_result aside_await(const char *directory, char *why, size_t why_bytes
     return directory_sync(directory, why, why_bytes);
 }
 
-/* If it stays all the same, what is damaged next is not kept; the other members have it. */
+/* Removes the file AWAITED. If that fails, the next damaged state.db is deleted instead of kept,
+ * which is tolerable because the other members have the state. */
 void aside_awaits_no_more(const struct checkpoint *c)
 {
     char path[STORE_PATH_BYTES + sizeof ".awaited"];

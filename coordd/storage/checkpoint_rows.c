@@ -1,13 +1,13 @@
-/* checkpoint_rows.c - the two rows in which a checkpoint says of itself what the replica wants
- * kept beside the records (coordd/contract/checkpoint_about.h). Invariants: internal.h. */
+/* checkpoint_rows.c - writes and reads the rows of the tables `about` and `later`, which hold a
+ * checkpoint's metadata (coordd/contract/checkpoint_about.h). Invariants: internal.h. */
 #include <string.h>
 
 #include "coordd/contract/checkpoint_about.h"
 #include "coordd/storage/checkpoint_internal.h"
 #include "libcoord/base/hash.h"
 
-/* What the first release does not know of. It leaves the table alone, so `slot` tells whether
- * what is there belongs to the checkpoint. */
+/* The table for the metadata that release 0.1.0 does not know. That release never updates it, so
+ * `slot` shows whether the row belongs to the current checkpoint. */
 static const char LATER_SCHEMA[] =
     "CREATE TABLE IF NOT EXISTS later (one INTEGER PRIMARY KEY CHECK (one = 1),"
     " slot INTEGER NOT NULL, about BLOB NOT NULL, checksum INTEGER NOT NULL);";
@@ -89,7 +89,7 @@ static enum store_result say_about(struct checkpoint *c, enum store_result r, co
     return r;
 }
 
-/* The row that `row` stands on. */
+/* Checks the current row of the table `about`, and copies its slot and its metadata. */
 static enum store_result about_take(struct checkpoint *c, sqlite3_stmt *row, uint64_t *ret_slot,
                                     struct buffer *about)
 {
@@ -114,7 +114,8 @@ static enum store_result about_take(struct checkpoint *c, sqlite3_stmt *row, uin
     return STORE_OK;
 }
 
-/* Puts it behind what *about holds, if it is of that checkpoint. */
+/* Checks the current row of the table `later`, and appends its metadata to *about if it belongs to
+ * the checkpoint at `slot`. */
 static enum store_result later_take(struct checkpoint *c, sqlite3_stmt *row, uint64_t slot,
                                     struct buffer *about)
 {

@@ -1,5 +1,5 @@
-/* disk_vfs.c - see disk_vfs.h. Which errno becomes which code in SQLite's VFS: unixRead,
- * unixWrite and unixOpen in its os_unix.c. */
+/* disk_vfs.c - see disk_vfs.h. The functions unixRead, unixWrite and unixOpen in SQLite's os_unix.c
+ * show which errno becomes which result code. */
 #define _GNU_SOURCE
 #include "coordd/storage/disk_vfs.h"
 
@@ -59,9 +59,10 @@ static void note(int error)
     errors++;
 }
 
-/* ---- what may fail ---- */
+/* ---- operations that may fail ---- */
 
-/* A sync that failed for want of space has failed: what it should have written may be gone. */
+/* Records the errno of a failed operation, and returns the corrected result code. A sync that fails
+ * for lack of space stays an I/O error, because its data may be lost. */
 static int told(sqlite3_file *real, int rc)
 {
     int error = 0;
@@ -132,7 +133,7 @@ static int disk_file_size(sqlite3_file *file, sqlite3_int64 *ret)
     return finish(io, real, real->pMethods->xFileSize(real, ret));
 }
 
-/* ---- passed on ---- */
+/* ---- operations that are passed through ---- */
 
 static int disk_device_characteristics(sqlite3_file *file)
 {
@@ -159,7 +160,8 @@ static int disk_shm_unmap(sqlite3_file *file, int remove)
     return real_of(file)->pMethods->xShmUnmap(real_of(file), remove);
 }
 
-/* A file has shared memory if the real one has. None has mmap, which nobody uses. */
+/* A file has the shared-memory methods if the wrapped file has them. No file has the mmap methods,
+ * which Coord does not use. */
 #define METHODS_OF_VERSION(version)                                                              \
     {                                                                                            \
         .iVersion = (version), .xClose = disk_close, .xRead = disk_read, .xWrite = disk_write,   \
@@ -174,8 +176,8 @@ static const sqlite3_io_methods METHODS[] = {METHODS_OF_VERSION(1), METHODS_OF_V
 
 /* ---- the VFS ---- */
 
-/* SQLite's VFS tries to open for reading what it cannot make, and so tells of the second
- * error only. 0: it can be made, and is. */
+/* Tries to create the file, and returns the errno, or 0 on success. When SQLite's VFS cannot create
+ * a file, it tries to open it read-only, and reports only that second error. */
 static int why_not_made(const char *name)
 {
     int fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -186,7 +188,7 @@ static int why_not_made(const char *name)
     return 0;
 }
 
-/* *ret_error is an errno, if there was none to open it. */
+/* Opens the wrapped file. If SQLite cannot open it, *ret_error gets the errno of the real cause. */
 static int open_real(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *file, int flags,
                      int *ret_flags, int *ret_error)
 {
@@ -209,7 +211,8 @@ static int disk_open(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *fil
     uint32_t io = pending_io_begin(IO_METADATA, 0);
     rc = open_real(real, name, real_of(file), flags, ret_flags, &error);
     pending_io_end(io);
-    if (real_of(file)->pMethods != NULL) /* then it wants to be closed, even if it failed */
+    /* SQLite must then close the file, even if the open failed. */
+    if (real_of(file)->pMethods != NULL)
         file->pMethods = &METHODS[real_of(file)->pMethods->iVersion >= 2];
     if (rc != SQLITE_OK)
         note(error);

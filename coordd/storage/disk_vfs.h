@@ -1,32 +1,35 @@
-/* disk_vfs.h - an SQLite VFS that stands before another one, and tells apart what SQLite's
- * own mixes up:
+/* disk_vfs.h - an SQLite VFS that wraps another one, and distinguishes failures that SQLite's own
+ * VFS reports wrongly:
  *
  * - a disk that cannot be read (EIO). SQLite's VFS reports it in a way that its callers see as
- *   SQLITE_CORRUPT: a sound database would be given up for damaged;
+ *   SQLITE_CORRUPT: a sound database would be treated as damaged;
  * - an exceeded quota (EDQUOT). That is a full disk, and not a failed one;
- * - a file that cannot be opened for want of a descriptor, or made for want of space.
+ * - a file that cannot be opened for lack of a descriptor, or created for lack of space.
  *
- * Both databases are opened through it, and so are the tests' own VFSs. */
+ * Both databases are opened through it. It also wraps the tests' own VFSs. */
 #ifndef COORD_STORAGE_DISK_VFS_H
 #define COORD_STORAGE_DISK_VFS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The name of one before `under` (NULL: SQLite's default), which is borrowed for ever.
- * NULL, which is SQLite's default, if SQLite refuses. Any thread. */
+/* Returns the name of a VFS that wraps the VFS `under`, where NULL means SQLite's default. The name
+ * stays valid for ever. Returns NULL, which selects the default VFS, if the registration fails. Any
+ * thread may call it. */
 const char *disk_vfs(const char *under);
 
-/* Of this thread: the errno of the last file operation that failed, 0 if none did. */
+/* Returns the errno of this thread's last failed file operation, or 0 if none has failed. */
 int disk_error(void);
-/* ... in words, if that is what an SQLite code is about; else "". */
+/* Returns the text of disk_error() if the SQLite code `rc` reports a file error, and otherwise
+ * "". */
 const char *disk_error_text(int rc);
-/* So many have failed on it. What SQLite says in words alone it may say for one of them. */
+/* Returns how many file operations have failed on this thread. If the count rises during a call, a
+ * failure that SQLite reports only as text may be an I/O error. */
 uint64_t disk_errors(void);
 
-/* An errno that says that there is no space, here or for us. */
+/* True if the errno means a full disk or an exceeded quota. */
 bool disk_is_full(int error);
-/* ... or no file descriptor. */
+/* True if the errno means that no file descriptor is left. */
 bool disk_lacks_descriptors(int error);
 
 #endif

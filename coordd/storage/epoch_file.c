@@ -30,7 +30,7 @@ static enum store_result put(const char *path, int flags, struct slice bytes, ch
 
     if (fd < 0)
         return store_say_errno(why, why_bytes, "open", path);
-    errno = ENOSPC; /* of a short write */
+    errno = ENOSPC; /* the cause that is reported for a short write */
     if (write(fd, bytes.data, bytes.length) != (ssize_t)bytes.length || fdatasync(fd) != 0)
         r = store_say_errno(why, why_bytes, "write", path);
     close(fd);

@@ -75,7 +75,7 @@ static enum store_result open_copy(const char *scratch, struct inspection *i, ch
                             why_bytes);
     if (r == STORE_NOT_INITIALISED)
         store_say(why, why_bytes, "not a data directory: it has no log.db");
-    /* The message is about the original file. */
+    /* Remove the temporary folder from the message, which is about the original file. */
     if (r != STORE_OK && strncmp(why, scratch, length) == 0 && why[length] == '/')
         memmove(why, why + length + 1, strlen(why + length));
     return r;

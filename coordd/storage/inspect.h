@@ -7,13 +7,15 @@
 
 #include "coordd/storage/checkpoint.h"
 
-/* Both are owned, only for reading, and to be closed after a failure too. */
+/* The two opened databases. Both are owned and only for reading. Close them even after
+ * inspection_open has failed. */
 struct inspection {
     struct store *store;
     struct checkpoint *checkpoint;
 };
 
-/* STORE_LOCKED if a server runs in the directory. `locked`: the caller holds its lock. */
+/* Opens copies of the directory's databases. Returns STORE_LOCKED if a server runs in the
+ * directory. `locked` says that the caller holds the directory's lock. */
 MUST_USE enum store_result inspection_open(const char *directory, bool locked,
                                            struct inspection *ret, char *why, size_t why_bytes);
 void inspection_close(struct inspection *i);

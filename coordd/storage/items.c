@@ -7,7 +7,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
-/* Also marks the new log.db as Byzantine. */
+/* Creates the table, and marks the new log.db as Byzantine. */
 static int create(sqlite3 *db)
 {
     char sql[48];

@@ -73,7 +73,8 @@ static bool has_no_disk(int fd)
 
 static bool survives_mincore;
 
-/* The child has no flags, so it runs no fork handlers, and its end sends no SIGCHLD. */
+/* Finds out whether mincore kills its caller. The child is cloned without flags, so it runs no fork
+ * handlers, and its end sends no SIGCHLD. */
 static void try_mincore_in_child(void)
 {
     int status = -1;
@@ -126,7 +127,8 @@ static bool is_cached(int fd, off_t at, bool if_unknown)
     return found;
 }
 
-/* On a file system with snapshots, each rewritten block takes new space. */
+/* True if the free space is at least `size`, or unknown. On a file system with snapshots, each
+ * rewritten block takes new space. */
 static bool has_space_for_a_copy(int fd, off_t size)
 {
     struct statvfs about;
@@ -175,7 +177,8 @@ static int evict_rest(int fd, off_t size)
 
 /* ---- whole files ---- */
 
-/* SQLite reads single pages in the order of its keys, which is slow on a cold cache. */
+/* Asks the kernel to read the whole file. SQLite reads single pages in the order of its keys, which
+ * is slow on a cold cache. */
 static void prefetch(int fd, off_t size)
 {
     for (off_t at = 0; at < size; at += PREFETCH_BYTES) {

@@ -16,8 +16,9 @@
 
 enum { CHECKED_BYTES = POSITIONS_FILE_BYTES - sizeof(uint64_t) };
 
-/* The file's birth time: it survives renames and reboots, and cp, tar and rsync cannot set it.
- * Inode numbers are reused, and change at a mount on some file systems. 0: not known. */
+/* Returns the file's birth time, or 0 if it is not known. That time survives renames and reboots,
+ * and cp, tar and rsync cannot set it. Inode numbers would not do: they are reused, and some file
+ * systems change them at a mount. */
 static uint64_t stamp_of(int fd)
 {
     struct statx s;
@@ -115,8 +116,8 @@ int positions_file_mark(const struct positions_file *f, bool running)
     return error;
 }
 
-/* The server goes on after a failed sync of this file, so it cannot leave this to the next start.
- */
+/* Drops the file's cached page after a failed sync, and writes its content again (page_cache.h).
+ * The server keeps running after that failure, so this cannot wait for the next start. */
 static void replace_cached_page(const struct positions_file *f)
 {
     uint8_t sector[POSITIONS_FILE_BYTES];

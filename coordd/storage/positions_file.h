@@ -11,24 +11,27 @@
 #define POSITIONS_FILE "positions"
 enum {
     POSITIONS_FILE_BYTES = 512,
-    POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 21, /* less checksum, stamp, length, mark */
+    /* Without the checksum, stamp, length and running mark. */
+    POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 21,
 };
 
 struct positions_file {
     int fd;
     uint64_t incarnation, stamp;
-    bool was_running; /* at the opening: its server had not stopped cleanly. Unset up to 0.4.0 */
+    /* The previous server did not stop cleanly; releases up to 0.4.0 never set this. */
+    bool was_running;
 };
 
 /* Opens or creates the file in a locked directory, and appends the saved table to `table`.
- * *ret_copied: the table was written to another file, of which this is a copy. Close it
- * after a failure too. */
+ * *ret_copied is set if the file is a copy of the one to which the table was written. Close `f`
+ * even after a failure. */
 MUST_USE enum store_result positions_file_open(struct positions_file *f, const char *directory,
                                                uint64_t incarnation, struct buffer *table,
                                                bool *ret_copied, char *why, size_t why_bytes);
 /* These three return 0 or an errno. */
 int positions_file_write(const struct positions_file *f, struct slice table);
-/* Says whether a server runs; a write says so too. A copy that was never written stays as it is. */
+/* Records whether a server is running, as positions_file_write also does. A copied file stays
+ * unchanged until positions_file_write has written it. */
 int positions_file_mark(const struct positions_file *f, bool running);
 int positions_file_sync(const struct positions_file *f);
 void positions_file_close(struct positions_file *f);

@@ -1,5 +1,5 @@
-/* prepare.c - judges the files of a database, and makes its -wal fit to be used, before
- * SQLite sees them. Invariants: internal.h. */
+/* prepare.c - checks a database's files and prepares its WAL, before SQLite opens them. Invariants:
+ * internal.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 enum { PIECE_BYTES = 64 * 1024 };
 
-/* What SQLite would stumble over, or make something else of. */
+/* Checks the header fields whose damage would make SQLite fail, or misread the file. */
 static bool header_is_sound(const uint8_t *header)
 {
     static const uint8_t fixed[] = {0, 64, 32, 32};
@@ -24,8 +24,7 @@ static bool header_is_sound(const uint8_t *header)
            header_number(header + HEADER_ENCODING) == 1;
 }
 
-/* Judges the first page without SQLite, so that nothing of a database that is
- * not ours is ever touched. */
+/* Checks the first page without SQLite, so that another program's database is never modified. */
 static enum store_result check_header(struct database *d, sqlite3_file *file, const char *path)
 {
     uint8_t header[HEADER_BYTES];
@@ -64,8 +63,9 @@ static enum store_result check_header(struct database *d, sqlite3_file *file, co
 
 /* ---- the -wal ---- */
 
-/* A cache that page_cache.h cannot reach, such as a device's, may still show data whose sync has
- * failed. No later sync writes that data unless it is written again. */
+/* Rewrites and syncs a range of the file. A cache that page_cache.h cannot reach, such as a
+ * device's, may still show data whose sync has failed. No later sync writes that data unless it is
+ * written again. */
 static int write_again(sqlite3_file *file, uint64_t from, uint64_t to)
 {
     uint8_t *piece = check_malloc(PIECE_BYTES);
@@ -90,8 +90,8 @@ static int cut(sqlite3_file *file, uint64_t to)
     return rc != SQLITE_OK ? rc : file->pMethods->xSync(file, SQLITE_SYNC_NORMAL);
 }
 
-/* Makes the -wal as long as it usually gets, so that commits overwrite blocks instead of
- * adding some, which costs more. No room for that is no error. */
+/* Extends the WAL with zeros to `bytes`, so that commits overwrite blocks, which is faster than
+ * allocating them. A full disk is no error here. */
 static int presize(const struct raw_file *wal, uint64_t bytes)
 {
     int rc;
@@ -104,8 +104,9 @@ static int presize(const struct raw_file *wal, uint64_t bytes)
     return (rc & 0xff) == SQLITE_FULL ? cut(wal->file, wal->size_bytes) : rc;
 }
 
-/* What lies behind the last commit is written over in time. What a full disk left of a frame
- * goes now: zeros behind it would make a whole one of it, of the present generation. */
+/* Keeps the part of the WAL after the last commit, which later commits overwrite. A partial frame
+ * that a full disk left at the end is zeroed. Otherwise the zeros that extend the file would
+ * complete it to a frame of the current generation. */
 static int keep_rest(const struct raw_file *wal, uint64_t committed, uint64_t bytes)
 {
     uint64_t whole = wal_whole_bytes(wal->size_bytes);
@@ -113,13 +114,13 @@ static int keep_rest(const struct raw_file *wal, uint64_t committed, uint64_t by
 
     if (rc == SQLITE_OK)
         rc = write_again(wal->file, committed, whole);
-    if ((rc & 0xff) == SQLITE_FULL) /* where even writing over something takes space */
+    if ((rc & 0xff) == SQLITE_FULL) /* on some file systems, even overwriting needs space */
         return cut(wal->file, committed);
     return rc == SQLITE_OK ? presize(wal, bytes) : rc;
 }
 
-/* Whatever happens from here on, what was committed stays. A -wal that is not kept long ends
- * behind it. */
+/* Makes the committed frames durable. The WAL is then extended to `bytes`, or cut after the last
+ * commit if `bytes` is 0. */
 static int renew(const struct raw_file *wal, const struct wal_report *report, uint64_t bytes)
 {
     uint64_t committed = report->committed == 0 ? 0 : wal_bytes_of(report->committed);
@@ -160,8 +161,8 @@ static enum store_result prepare_wal(struct database *d, const char *path, const
     return STORE_CORRUPT;
 }
 
-/* SQLite's own lock, as long as the file is open: whoever has removed the file `lock` may
- * start a second server beside one that writes. */
+/* Takes SQLite's own exclusive lock until the file is closed. It stops a second server even if
+ * somebody has deleted the file `lock`. */
 static int lock(sqlite3_file *database)
 {
     int rc = database->pMethods->xLock(database, SQLITE_LOCK_SHARED);
@@ -183,7 +184,8 @@ static enum store_result open_own(struct database *d, const char *path, const ch
     return check_header(d, ret->file, path);
 }
 
-/* The database comes last, because reloading it releases SQLite's lock. */
+/* Replaces the cached pages of the WAL and the database with those of the disk. The database comes
+ * last, because reloading it releases SQLite's lock. */
 static enum store_result reload_files(struct database *d, const char *path, const char *vfs)
 {
     struct raw_file database;

@@ -51,7 +51,8 @@ static void take_row(sqlite3_stmt *row, void *store)
         record_keep(store, level, bytes);
 }
 
-/* The table is found by counting, so a damaged name is not mistaken for level 1. */
+/* Loads the record. The tables are counted instead of looked up by name, so a damaged name is not
+ * mistaken for level 1. */
 int record_load(struct store *s, bool *sound)
 {
     enum { LEVEL_FIRST_TABLES = 4 };

@@ -8,7 +8,7 @@
 
 enum { PREFETCH_BYTES = 256, CACHE_LINE_BYTES = 64, RUN_RECORDS = 256 };
 
-/* The first two are offsets, in `chunks` and in `keys`. */
+/* `record` is an offset in `chunks`, and `key` is an offset in `keys`. */
 struct entry {
     uint32_t record, key, key_bytes;
 };
@@ -31,7 +31,8 @@ struct chunk_record record_sorter_at(const struct record_sorter *s, size_t index
     struct chunk_record record;
 
     CHECK(chunk_next(&reader, &record));
-    if (index + 1 < count_of(s)) { /* the next one lies anywhere, and so outside the CPU's cache */
+    /* Prefetch the next record, which is rarely in the CPU's cache. */
+    if (index + 1 < count_of(s)) {
         size_t next = entries_of(s)[index + 1].record;
 
         for (size_t at = next; at < next + PREFETCH_BYTES && at < s->chunks.length;
@@ -90,9 +91,10 @@ static size_t drop_superseded(struct record_sorter *s)
     return kept;
 }
 
-/* SQLite compares a new key with the next higher row, and copies that row's whole value to do so.
- * In one ascending run, a million keys could all have the same row of several MiB above them. So
- * the middle run goes first, and only a logarithmic number of runs lies beside any old row. */
+/* Appends the sorted entries in runs, with the middle run first. SQLite compares a new key with the
+ * next higher row, and copies that row's whole value to do so. In one ascending run, a million keys
+ * could all have the same row of several MiB above them. In this order, only a logarithmic number
+ * of runs lies beside any old row. */
 static void put_runs(struct buffer *to, const struct entry *sorted, size_t count)
 {
     if (count == 0)

@@ -6,10 +6,10 @@
 #include <stdint.h>
 
 enum {
-    HEADER_BYTES = 100, /* of the first page; offsets from SQLite's file format */
+    HEADER_BYTES = 100, /* the header's length; the offsets below are from SQLite's file format */
     HEADER_PAGE_SIZE = 16,
-    HEADER_JOURNAL = 18, /* for writers, for readers: 1 without, 2 with a -wal */
-    HEADER_FIXED = 20,   /* to 23 */
+    HEADER_JOURNAL = 18, /* two bytes, for writers and for readers: 1 without a WAL, 2 with one */
+    HEADER_FIXED = 20,   /* four bytes that have constant values */
     HEADER_PAGES = 28,
     HEADER_SCHEMA_FORMAT = 44,
     HEADER_ENCODING = 56,

@@ -31,7 +31,7 @@ struct path {
     char text[STORE_PATH_BYTES];
 };
 
-/* The entry points have checked the length of the directory's name. */
+/* Joins a directory and a name. The entry points have checked that the result fits. */
 static struct path path_in(const char *directory, const char *name)
 {
     struct path path;

@@ -29,14 +29,14 @@ void stage_resume(const char *directory);
 /* Deletes a member's files, and then the file `last`. The caller holds the lock. */
 MUST_USE enum store_result stage_delete(const char *directory, const char *last, char *why,
                                         size_t why_bytes);
-/* The number that the next replacement appends to STAGE_KEPT. */
+/* Returns the number that the next replacement appends to STAGE_KEPT. */
 uint32_t stage_kept_number(const char *directory);
 
 /* Whether a replacement is committed but not finished. */
 bool stage_pending(const char *directory);
-/* Whether it holds any file of a member. */
+/* True if the directory holds any file of a member. */
 bool stage_has_member(const char *directory);
-/* Finishes it, if there is one. The caller holds the lock. */
+/* Finishes a pending replacement, if there is one. The caller holds the lock. */
 MUST_USE enum store_result stage_finish(const char *directory, char *why, size_t why_bytes);
 
 #endif

@@ -6,9 +6,9 @@
 
 #include "libcoord/base/check.h"
 
-/* Lives as long as the process: SQLite keeps the pointer. */
+/* A registered layer. It is never freed, because SQLite keeps the pointer. */
 struct layer {
-    sqlite3_vfs base; /* first: SQLite's pointer is ours */
+    sqlite3_vfs base; /* must be first: SQLite's pointer is cast to struct layer */
     sqlite3_vfs *real;
     size_t file_bytes;
     layer_opener *opener;

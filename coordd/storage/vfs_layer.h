@@ -1,5 +1,5 @@
-/* vfs_layer.h - what the SQLite VFSs that stand before another one share: their registration, and
- * the calls that they pass on unchanged. Each does its own reads, writes and syncs. */
+/* vfs_layer.h - shared code for SQLite VFSs that wrap another one: their registration, and the
+ * calls that they pass on unchanged. Each layer does its own reads, writes and syncs. */
 #ifndef COORD_STORAGE_VFS_LAYER_H
 #define COORD_STORAGE_VFS_LAYER_H
 
@@ -9,7 +9,7 @@
 /* The first field of a layer's file. */
 struct layer_file {
     sqlite3_file base;
-    sqlite3_file *real; /* lies behind the layer's file */
+    sqlite3_file *real; /* the wrapped file, stored right after the layer's own fields */
 };
 
 static inline sqlite3_file *real_of(sqlite3_file *file)
@@ -20,7 +20,7 @@ static inline sqlite3_file *real_of(sqlite3_file *file)
 /* Opens real_of(file) with `real`, and sets the methods of `file`, whose own fields are zero. */
 typedef int layer_opener(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *file, int flags,
                          int *ret_flags);
-/* `name` is copied. Returns an SQLite result code. */
+/* Registers a layer over `real` under a copy of `name`. Returns an SQLite result code. */
 int layer_register(const char *name, sqlite3_vfs *real, size_t file_bytes, layer_opener *opener);
 
 int layer_lock(sqlite3_file *file, int kind);
