@@ -21,14 +21,16 @@ enum acl_right {
     ACL_LOCK,
     ACL_WRITE,
     ACL_ADMIN, /* everybody has it at a path that no list covers */
-    /* Admin by a list, or as an operator. Whatever can affect other paths needs it. */
+    /* Admin by an access list, or as an operator. Commands that can affect other paths need this
+     * right. */
     ACL_NAMED_ADMIN,
 };
 
 enum {
-    ACL_ENTRIES_MAX = 256,           /* of one list; beyond it TOO_LARGE */
-    ACL_BYTES_MAX = 2 * 1024 * 1024, /* of all, so that they fit into one answer; beyond it QUOTA */
-    ACL_OVERHEAD_BYTES = 32,         /* counted for each list and entry, besides its text */
+    ACL_ENTRIES_MAX = 256, /* entries of one list; more get TOO_LARGE */
+    /* All lists together, so that they fit into one answer; more get QUOTA. */
+    ACL_BYTES_MAX = 2 * 1024 * 1024,
+    ACL_OVERHEAD_BYTES = 32, /* counted for each list and entry, besides its text */
     ACL_WHY_BYTES = STATE_PRINCIPAL_BYTES_MAX + LIMIT_PATH_BYTES + 128,
 };
 
@@ -40,10 +42,10 @@ struct acl_entry {
 struct acl {
     struct record record;
     struct avl_node by_path;
-    uint64_t revision;         /* of its last change */
+    uint64_t revision;         /* the revision of its last change */
     struct acl_entry *entries; /* owned */
     uint32_t entries_count;
-    struct slice path; /* in `text` */
+    struct slice path; /* points into `text` */
     char text[];       /* with a NUL */
 };
 

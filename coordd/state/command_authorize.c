@@ -1,4 +1,4 @@
-/* command_authorize.c - demands the rights that a command needs.
+/* command_authorize.c - checks the rights that a command needs.
  *
  * No node is looked up here, so a denial does not tell whether one exists. */
 #include "coordd/state/commands/family.h"

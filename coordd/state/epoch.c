@@ -36,7 +36,8 @@ bool state_is_ahead_of(const struct state *s, uint64_t time_ms)
 {
     uint64_t allowed =
         (time_ms / 1000 << EPOCH_COUNTER_BITS) + (time_ms % 1000 << EPOCH_COUNTER_BITS) / 1000;
-    return highest_counter(s) > allowed + state_keeps_count(s); /* each took a revision at once */
+    /* Each kept lock took an extra revision. */
+    return highest_counter(s) > allowed + state_keeps_count(s);
 }
 
 uint64_t epoch_leap(uint64_t last, uint64_t time_s)
@@ -54,7 +55,7 @@ static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
         struct claim *holder = container_of(at, struct claim, place);
         uint32_t delay_ms = holder->lock_delay_ms;
         at = at->next;
-        if (holder->session->keep != NULL) { /* it stays, with a sequencer of this epoch */
+        if (holder->session->keep != NULL) { /* a kept lock stays, with a new sequencer */
             holder->generation = ++s->revision;
             ledger_touch(&s->ledger, &holder->record);
             continue;
@@ -76,7 +77,8 @@ static void end_session(struct state *s, struct session *session)
     sessions_remove(s, session);
 }
 
-/* A killed session is never renewed, so its secret need not be one. */
+/* Adds the killed session that stands in for the earlier epoch's sessions. It is never renewed, so
+ * its secret need not be random. */
 static void begin_wait(struct state *s, uint32_t wait_ms)
 {
     static const uint8_t nonce[STATE_NONCE_BYTES], secret[STATE_SECRET_BYTES];

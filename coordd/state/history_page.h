@@ -6,7 +6,7 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/arena.h"
 
-enum { HISTORY_PAGE_SCAN_MAX = 4096 }; /* a page ends after examining so many events */
+enum { HISTORY_PAGE_SCAN_MAX = 4096 }; /* a page ends after this many events have been examined */
 
 /* Returns one page of the past events that `asked` selects; its path must be valid. The page
  * borrows from the arena and the state. It has only nodes that `principal` may read, or all if that

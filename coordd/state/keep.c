@@ -111,7 +111,7 @@ static int compare_generations(const void *a, const void *b)
     return compare_numbers(*(const uint64_t *)a, *(const uint64_t *)b);
 }
 
-/* No other holder has the generation of a kept one. */
+/* True if no other holder of the lock has the generation of a kept holder. */
 static bool kept_generations_are_unique(const struct lock *lock)
 {
     const struct list *head = &lock->holders;

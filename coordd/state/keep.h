@@ -18,12 +18,12 @@ struct claim;
 struct lock;
 struct session;
 
-#define KEEP_MS_MAX       (UINT64_C(30) * 24 * 60 * 60 * 1000) /* beyond it INVALID */
+#define KEEP_MS_MAX       (UINT64_C(30) * 24 * 60 * 60 * 1000) /* a longer duration gets INVALID */
 #define KEEP_CLOCK_MS_MAX (UINT64_C(1) << 60)
 enum {
-    KEEP_NOTE_BYTES_MAX = 256, /* beyond it TOO_LARGE */
-    KEEPS_MAX = 10000,         /* in a cell; beyond it QUOTA */
-    KEEPS_PER_LOCK_MAX = 256,  /* likewise; a page of a listing stays below 4 MiB */
+    KEEP_NOTE_BYTES_MAX = 256, /* a longer note gets TOO_LARGE */
+    KEEPS_MAX = 10000,         /* kept locks in a cell; more get QUOTA */
+    KEEPS_PER_LOCK_MAX = 256,  /* more get QUOTA, so that a page of a listing stays below 4 MiB */
 };
 
 struct keep_end {
@@ -45,7 +45,7 @@ struct keep_clock {
 };
 
 struct keeps {
-    struct record record; /* of the clock; it exists once `has_clock` */
+    struct record record; /* the clock's record, which exists once `has_clock` is set */
     bool has_clock;
     struct keep_clock clock;
     struct avl by_end;

@@ -10,7 +10,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/tally.h"
 
-enum { KEY_WHO = 2 }; /* the key of a path is empty or starts with 1 */
+enum { KEY_WHO = 2 }; /* marks a pattern; a path's key is empty or starts with 1 */
 
 const char *quota_kind_name(enum quota_kind kind)
 {
@@ -161,7 +161,8 @@ void quota_put_key(const struct quota *q, struct buffer *key)
     buffer_put(key, q->name.data, q->name.length);
 }
 
-/* A quota that release 0.2 can have is stored as that release does. */
+/* Returns how many limits the record has. A quota that release 0.2 supports gets that release's
+ * encoding. */
 static int stored_kinds_count(const uint64_t limits[QUOTA_KINDS])
 {
     int count = QUOTA_KINDS;

@@ -37,7 +37,7 @@ enum {
     QUOTA_FIRST_KINDS = QUOTA_RATE + 1, /* the kinds of feature level 3 */
     QUOTA_SHARES_LEVEL = 4,             /* the level that adds the other kinds, and shares */
     QUOTA_SCOPES = QUOTA_WHO + 1,
-    QUOTAS_MAX = 2048, /* of each scope, so that all fit into one answer; beyond it QUOTA */
+    QUOTAS_MAX = 2048, /* quotas of each scope, so that all fit into one answer; more get QUOTA */
 };
 #define QUOTA_NONE UINT64_MAX
 
@@ -51,14 +51,14 @@ struct quota {
     enum quota_scope scope;
     uint64_t limits[QUOTA_KINDS];
     uint64_t used[QUOTA_BYTES + 1]; /* only for a quota on a path */
-    uint64_t lists_count;           /* likewise */
-    struct slice name;              /* the path or pattern, in `text` */
-    char text[];                    /* with a NUL */
+    uint64_t lists_count; /* the access lists in its subtree; only for a quota on a path */
+    struct slice name;    /* the path or pattern, in `text` */
+    char text[];          /* with a NUL */
 };
 
 struct quotas {
     struct avl of[QUOTA_SCOPES]; /* of struct quota, in the order of their records */
-    struct avl tallies;          /* of the principals that have a session */
+    struct avl tallies;          /* the tallies of the principals that have a session */
 };
 
 /* ---- queries (quota.c); the service uses them too ---- */

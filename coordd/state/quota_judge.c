@@ -14,8 +14,8 @@
 
 enum {
     WHY_BYTES = LIMIT_PATH_BYTES + 160,
-    /* One part in so many of the lists and quotas is for the admins of the root. The admin of a
-     * subtree can split it, and so get several shares. */
+    /* This fraction (1/16) of the lists and quotas is reserved for the admins of the root. That is
+     * needed because the admin of a subtree can split it, and so get several shares. */
     ROOT_RESERVE_PART = 16,
 };
 
@@ -39,7 +39,7 @@ static enum err check_limit(struct step *step, const struct quota *q, enum quota
 
 /* ---- shares ---- */
 
-/* A resource of the whole cell, and what a command would add to it. */
+/* A limited resource of the whole cell, and the amount that a command would add. */
 struct pool {
     const char *unit;
     uint64_t total, most, more;
@@ -107,7 +107,8 @@ static enum err judge_subtree_share(struct step *step, struct slice path, struct
 
 /* ---- subtrees ---- */
 
-/* Missing parents above the quota's path are not part of its subtree. */
+/* Returns how many of the `nodes` new nodes lie in the quota's subtree. Missing ancestors above the
+ * quota's path do not. */
 static uint64_t nodes_within(const struct quota *q, const char *path, uint64_t nodes)
 {
     uint64_t levels = 1;

@@ -26,7 +26,8 @@ void quota_count(const struct state *s, struct slice path, uint64_t ret[QUOTA_BY
     ret[QUOTA_BYTES] = node == NULL ? 0 : quota_bytes_of(node) + subtree_of(s, node)->bytes;
 }
 
-/* Some kinds of records charge when they are loaded, and others do not. */
+/* The sums are reset first, because only some kinds of records add to them while they are
+ * loaded. */
 void quota_count_loaded(struct state *s)
 {
     for (uint32_t row = 0; row < s->subtrees.count; row++)

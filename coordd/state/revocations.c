@@ -39,7 +39,8 @@ static int compare_series(const struct revocation *r, struct slice entry)
 
 /* ---- the set ---- */
 
-/* Whether the entry fits once its predecessor and the lists that expired before `now_ms` go. */
+/* True if the entry fits once its predecessor, and the lists that expired before `now_ms`, are
+ * dropped. */
 static bool fits(const struct revocations *set, struct slice entry, uint64_t now_ms)
 {
     size_t count = 1, bytes = entry.length;
@@ -63,7 +64,8 @@ enum revocation_verdict revocations_judge(const struct revocations *set, struct 
             memcmp(set->list[i]->bytes, entry.data, REVOCATION_HEADER_BYTES) >= 0)
             return REVOCATION_KNOWN;
     }
-    /* Expired lists do not displace each other: members would offer them in turns for ever. */
+    /* An expired list does not displace other expired lists, or the members would offer them in
+     * turns for ever. */
     return fits(set, entry, has_expired(entry, now_ms) ? 0 : now_ms) ? REVOCATION_NEW
                                                                      : REVOCATION_NO_ROOM;
 }
@@ -140,7 +142,7 @@ void revocation_put_value(const struct revocation *r, struct buffer *value)
     buffer_put(value, r->bytes, r->entry.length);
 }
 
-/* Keys rise, so no series comes twice. */
+/* Keys are loaded in ascending order, so no series occurs twice. */
 struct record *revocation_load(struct state *s, struct slice key, struct slice value)
 {
     if (revocations_judge(&s->revocations, value, 0) != REVOCATION_NEW ||

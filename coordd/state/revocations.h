@@ -1,6 +1,6 @@
 /* revocations.h - the newest certificate revocation list of each series (docs/reference/tls.md).
  *
- * An entry is opaque here but for its header, which the I/O layer derives from the signed list:
+ * An entry is opaque here except for its header, which the I/O layer derives from the signed list:
  *
  *   series (32)  rank (40)  end of the CA's validity, Unix ms, big-endian (8)  body
  *
@@ -21,7 +21,8 @@ enum {
     REVOCATION_SERIES_BYTES = 32,
     REVOCATION_RANK_BYTES = 40,
     REVOCATION_HEADER_BYTES = REVOCATION_SERIES_BYTES + REVOCATION_RANK_BYTES + 8,
-    /* Beyond these bounds a list holds only on the members that have it in a file. */
+    /* A list that exceeds these limits is not replicated. It is in force only on the members that
+     * have it in a file. */
     REVOCATION_BYTES_MAX = 512 * 1024,
     REVOCATIONS_MAX = 64,
     REVOCATIONS_BYTES_MAX = 4 * 1024 * 1024,
@@ -30,14 +31,14 @@ enum {
 struct revocation {
     struct record record; /* unused outside the state */
     uint64_t change;      /* the number of the change that added it */
-    struct slice entry;   /* in `bytes` */
+    struct slice entry;   /* points into `bytes` */
     uint8_t bytes[];
 };
 
 struct revocations {
     struct revocation *list[REVOCATIONS_MAX]; /* owned */
     uint32_t count;
-    uint64_t changes; /* so far in this process; not replicated */
+    uint64_t changes; /* the number of changes in this process; not replicated */
 };
 
 enum revocation_verdict { REVOCATION_NEW, REVOCATION_KNOWN, REVOCATION_NO_ROOM };

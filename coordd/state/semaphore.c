@@ -19,7 +19,8 @@ static void path_of(const char *gate, uint32_t number, uint32_t limit, char out[
     (void)snprintf(out, PATH_BYTES, PERMIT_PATH_FORMAT, gate[1] != '\0' ? gate : "", number, limit);
 }
 
-/* What the paths of all permits begin with. Such paths are adjacent in the tree's order. */
+/* Returns the prefix that the paths of all the gate's permits share. Such paths are adjacent in the
+ * tree's order. */
 static struct slice stem_of(const char *gate, char out[PATH_BYTES])
 {
     (void)snprintf(out, PATH_BYTES, "%s/" PERMIT_PREFIX, gate[1] != '\0' ? gate : "");
@@ -79,12 +80,13 @@ enum err semaphore_authorize(struct step *step, const Coord__V1__Acquire *c)
 
 struct permit_usage {
     uint32_t limit;
-    uint32_t other_limit; /* of a permit that is taken; 0: none */
-    bool crowded;         /* SEMAPHORE_LOOKS_MAX did not suffice */
+    uint32_t other_limit; /* the limit of a taken permit, if it differs; 0: none */
+    bool crowded;         /* there were more than SEMAPHORE_LOOKS_MAX locks to examine */
     bool taken[PERMITS_MAX];
 };
 
-/* A permit that is held, delayed or waited for has a lock. */
+/* Finds out which permits are taken. A permit that is held, delayed or waited for has a struct
+ * lock. */
 static void survey_take(struct permit_usage *v, const struct state *s, const char *gate,
                         uint32_t limit)
 {
@@ -103,7 +105,7 @@ static void survey_take(struct permit_usage *v, const struct state *s, const cha
     }
 }
 
-/* 0: none. */
+/* Returns the number of the lowest free permit, or 0. */
 static uint32_t first_free(const struct permit_usage *v)
 {
     const bool *found = memchr(v->taken, false, v->limit);
@@ -129,7 +131,7 @@ static enum err refuse(struct step *step, enum err e, const char *why)
     return step_refuse(step, e, step_keep_text(step, slice_of_string(why)));
 }
 
-/* Writes the path of the permit that is next. ERR_LOCK_HELD: none is free. */
+/* Writes the path of the permit to grant next. Returns ERR_LOCK_HELD if none is free. */
 static enum err choose(struct step *step, const struct permit_usage *v, const char *gate,
                        char path[PATH_BYTES])
 {
@@ -162,7 +164,8 @@ enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c, const s
     enum err e = choose(step, &v, c->path, path);
     if (e != ERR_OK || node == NULL || node->lock == NULL)
         return e;
-    /* A client of 0.3.0 leaves the gate in a moment, so a try must not fail for that. */
+    /* A client of 0.3.0 holds the gate only for a moment, so a try must not get LOCK_HELD for that
+     * reason. */
     const struct list *holder = list_first(&node->lock->holders);
     if (!c->wait && holder != NULL && !container_of(holder, struct claim, place)->stops)
         return step_refuse(step, ERR_UNSUPPORTED, "permits: an older client holds the queue");
@@ -211,7 +214,7 @@ static void admit_at(struct step *step, struct lock *gate)
 
 void semaphore_admit(struct step *step)
 {
-    const char *why = step->why; /* of the command itself */
+    const char *why = step->why; /* save the command's own message */
     for (struct list *due; (due = list_first(&step->state->gates_due)) != NULL;) {
         list_remove(due);
         admit_at(step, container_of(due, struct lock, due));

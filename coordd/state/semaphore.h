@@ -18,7 +18,7 @@ enum {
     /* The most locks whose path may begin like that of a permit. With more, applicants get
      * QUOTA. */
     SEMAPHORE_LOOKS_MAX = 4096,
-    SEMAPHORE_LOOKS_PER_RECORD = 32, /* so many lookups weigh as much as one record */
+    SEMAPHORE_LOOKS_PER_RECORD = 32, /* this many lookups weigh as much as one record */
 };
 
 /* Validates an Acquire with `permits`, in addition to the checks of any Acquire. */

@@ -1,13 +1,13 @@
 /* timeline.h - the times of the latest revisions, one mark for each batch.
  *
- * In memory only: it is in no record and no hash, so no command may depend on it. A zeroed struct
- * is empty. */
+ * The timeline exists only in memory. It is in no record and no hash, so no command may depend on
+ * it. A zeroed struct is empty. */
 #ifndef COORD_STATE_TIMELINE_H
 #define COORD_STATE_TIMELINE_H
 
 #include <stdint.h>
 
-enum { TIMELINE_MARKS_MAX = 1 << 16 }; /* then the oldest is overwritten */
+enum { TIMELINE_MARKS_MAX = 1 << 16 }; /* further marks overwrite the oldest */
 
 struct timeline_mark {
     uint64_t after, time_ms;

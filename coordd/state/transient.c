@@ -51,7 +51,8 @@ static void make_unused_permanent(struct state *s, struct node *node)
     }
 }
 
-/* In two passes, because a later path may be the last child of an earlier one's parent. */
+/* The sweep has two passes, because a later path may be the last child of an earlier path's
+ * parent. */
 void transient_sweep(struct state *s, struct step *step)
 {
     struct slice rest;

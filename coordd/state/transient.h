@@ -1,10 +1,10 @@
 /* transient.h - nodes that exist only for their locks.
  *
- * A transient node goes with the last lock at or below it. If it has content or children then, it
- * becomes permanent, so that no later write makes it vanish.
+ * A transient node is removed with the last lock at or below it. If it has content or children
+ * then, it becomes permanent, so that no later write makes it vanish.
  *
- * command_settle_lock removes the node whose lock ends. Its ancestors go at the end of the command,
- * in the same revision, so that a transaction has nothing more to undo.
+ * command_settle_lock removes the node whose lock ends. Its ancestors are removed at the end of the
+ * command, in the same revision, so that a transaction has nothing more to undo.
  *
  * Invariant: between commands, every transient node is in use. */
 #ifndef COORD_STATE_TRANSIENT_H

@@ -10,7 +10,7 @@
 
 enum {
     ANSWERS_PER_RECORD = 4,         /* stored answers are cheap to drop */
-    ZNODES_WEIGHT_PER_RECORD = 256, /* long paths are not */
+    ZNODES_WEIGHT_PER_RECORD = 256, /* deleting nodes with long paths is expensive */
 };
 
 static const struct lock *lock_at(const struct state *s, const char *path)
@@ -19,7 +19,8 @@ static const struct lock *lock_at(const struct state *s, const char *path)
     return node == NULL ? NULL : node->lock;
 }
 
-/* Waiters that share are let in together when the last holder leaves. */
+/* Estimates the records that change when the lock passes on. Shared waiters are all granted
+ * together when the last holder leaves. */
 static uint64_t of_passing_on(const struct lock *lock)
 {
     if (lock == NULL || lock->holders_count > 1)

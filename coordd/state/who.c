@@ -5,7 +5,7 @@
 
 #include "coordd/state/text.h"
 
-enum { RANK_ANYONE = 1, RANK_KNOWN = 2, RANK_PREFIX = 3 /* plus its length */ };
+enum { RANK_ANYONE = 1, RANK_KNOWN = 2, RANK_PREFIX = 3 /* plus the prefix's length */ };
 
 static bool is_word(struct slice text, const char *word)
 {
@@ -44,7 +44,8 @@ uint32_t who_rank(struct slice pattern, struct slice principal)
     return matches ? RANK_PREFIX + (uint32_t)prefix.length : 0;
 }
 
-/* The digits matter: member://x is a URI that a user's certificate may have. */
+/* True if the principal is `kind` followed by digits. The digits matter, because a user's
+ * certificate may have the URI member://x. */
 static bool is_numbered(struct slice principal, const char *kind)
 {
     struct slice prefix = slice_of_string(kind);
@@ -61,7 +62,7 @@ bool who_is_member(struct slice principal)
     return is_numbered(principal, "member:");
 }
 
-/* operator://x is a URI that a user's certificate may have. */
+/* operator://x is no operator, because a user's certificate may have that URI. */
 bool who_is_operator(struct slice principal)
 {
     return who_is_member(principal) || (starts_with(principal, slice_of_string("operator:")) &&

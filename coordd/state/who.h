@@ -6,7 +6,7 @@
 
 enum { WHO_BYTES_MAX = 255 };
 
-/* NULL, or a constant that says what is wrong with the pattern. */
+/* Returns NULL, or a constant that says what is wrong with the pattern. */
 const char *who_check(struct slice pattern);
 /* Returns how well the pattern matches the principal, or 0 if it does not. The exact name ranks
  * highest, then the longest prefix, `known` and `anyone`. */

@@ -15,10 +15,11 @@ enum { MESSAGE_BYTES_MAX = 200 };
 struct wording {
     const char *stored, *shown;
     uint32_t limit;
-    const char *unit; /* of the limit; NULL: there is none */
+    const char *unit; /* the limit's unit; NULL: the message names no limit */
 };
 
-/* The message may have a prefix, such as "part 3: ". False: it is shown as it is. */
+/* Writes the shown form of a stored message to `out`, or returns false if it has none. The message
+ * may have a prefix, such as "part 3: ". */
 static bool reword(const struct limits *l, const char *message, char out[MESSAGE_BYTES_MAX])
 {
 #define LIMIT(text, limit, unit) \

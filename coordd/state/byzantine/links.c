@@ -10,7 +10,7 @@
 
 struct link_record {
     struct record record;
-    struct avl_node by_session, by_nonce, by_id; /* by_id: once it is ended */
+    struct avl_node by_session, by_nonce, by_id; /* in by_id only once the link has ended */
     struct state_link value;
 };
 
@@ -43,7 +43,7 @@ static struct link_record *find_nonce(const struct state *s, const uint8_t *nonc
     return container_of_or_null(node, struct link_record, by_nonce);
 }
 
-/* Its session and nonce are new. */
+/* Adds a link, whose session and nonce must not have one yet. */
 static struct link_record *add(struct state *s, const struct state_link *value)
 {
     struct link_record *l = check_calloc(1, sizeof *l);
@@ -83,7 +83,7 @@ static void changed(struct state *s, struct record *r)
 void state_set_key_set(struct state *s, struct slice key_set)
 {
     CHECK(key_set.length > 0 && key_set.length <= KEY_SET_BYTES_MAX);
-    if (!is_byzantine(s)) { /* room for the answers that would be late (session.h) */
+    if (!is_byzantine(s)) { /* room for the answers that a Paxos cell keeps as late (session.h) */
         s->limits.session_window *= 2;
         ledger_touch(&s->ledger, &s->record);
     }

@@ -18,7 +18,8 @@
 
 enum {
     LINK_TAG_BYTES = 16,
-    LINKS_ENDED_MAX = 16384, /* beyond it the lowest id is forgotten, and the floor rises */
+    /* Beyond this many ended links, the lowest id is forgotten, and the floor rises. */
+    LINKS_ENDED_MAX = 16384,
     KEY_SET_BYTES_MAX = 4096,
     LINKS_LEVEL_FIRST = 4, /* the feature level of a state that names none */
     LINKS_LEVEL_MAX = 6,   /* a state of a higher level is not loaded */
@@ -27,18 +28,19 @@ enum {
 /* The latest link of a session. Link ids rise. */
 struct state_link {
     uint64_t session, id;
-    uint64_t number;  /* of its last applied message */
+    uint64_t number;  /* the number of its last applied message */
     uint64_t renewal; /* the link that last restarted the lease */
     uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
     bool ended; /* the session has ended */
 };
 
 struct session_links {
-    struct record record; /* of the key set and the floor; it exists once there is a key set */
+    /* The record of the key set and the floor; it exists once there is a key set. */
+    struct record record;
     struct buffer key_set;
     uint64_t floor;
     struct record level_record; /* it exists once the level has risen, and stops older programs */
-    uint32_t level;             /* 0 until then */
+    uint32_t level;             /* 0 until the level has risen */
     struct avl by_session, by_nonce, ended; /* `ended` is ordered by link id */
 };
 

@@ -10,10 +10,11 @@
 enum { BUCKET_BITS_FIRST = 6 };
 
 struct leaf {
-    struct leaf *next;           /* in its bucket */
-    struct leaf *next_stale;     /* if is_stale */
-    const struct record *record; /* borrowed; NULL: removed, and only the stale list has it */
-    struct lthash_digest digest; /* in the sum, unless its bytes are 0 */
+    struct leaf *next;       /* the next leaf in its bucket */
+    struct leaf *next_stale; /* the next leaf in the stale list, while is_stale */
+    /* borrowed; NULL: the record was removed, and only the stale list has the leaf */
+    const struct record *record;
+    struct lthash_digest digest; /* part of the sum, unless digest.bytes is 0 */
     bool is_stale;
 };
 

@@ -56,7 +56,7 @@ static enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
     if (old == NULL && count == 0)
         return step_refuse(step, ERR_NO_NODE, "path: has no access list of its own");
     if (old != NULL && has_entries(old, entries, count))
-        return ERR_OK; /* a script that sets its lists again disturbs no watch */
+        return ERR_OK; /* unchanged, so no watch is disturbed */
     size_t freed = old == NULL ? 0 : acl_bytes(path, old->entries, old->entries_count);
     size_t bytes = acl_bytes(path, entries, count);
     _Static_assert(ACL_BYTES_MAX == 2 << 20, "named in the message");
@@ -93,7 +93,8 @@ static enum err may_set_acl(struct step *step, const Coord__V1__Acl *c)
 
 /* ---- write sets ---- */
 
-/* It affects every name below the path too. Only the caller knows which of them are cached. */
+/* An access list also affects every path below its own. The write set is incomplete, because only
+ * the caller knows which of those paths are cached. */
 static void touch_acl(struct touching *t, const Coord__V1__Acl *c)
 {
     t->complete = false;

@@ -59,8 +59,8 @@ static inline enum err no(const struct checking *k, enum err e, const char *why)
     return e;
 }
 
-/* A field that this version does not know asks for something that it would
- * silently leave out. */
+/* True if the message has a field that this version does not know. Such a command is refused,
+ * because it asks for something that would be silently ignored. */
 static inline bool has_unknown(const ProtobufCMessage *m)
 {
     return m->n_unknown_fields > 0;
@@ -124,8 +124,8 @@ static inline void touch_nothing(const struct touching *t, const void *c)
 
 struct weighing {
     const struct state *state;
-    uint64_t session;  /* from the command */
-    bool creates_node; /* likewise */
+    uint64_t session;  /* Command.session */
+    bool creates_node; /* Command.creates_node */
 };
 
 /* Estimates how many more records change when one holder leaves the lock of `path`. */

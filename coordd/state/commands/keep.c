@@ -120,7 +120,7 @@ static enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKe
 void command_break_kept(struct step *step, struct session *session)
 {
     step_audit_admin(step, session);
-    session->killed = true; /* its lock delay applies */
+    session->killed = true; /* so that its lock delay applies */
     command_close_session(step, session, STATE_SESSION_ENDED);
 }
 
@@ -163,7 +163,8 @@ static enum err may_keep(struct step *step, const Coord__V1__Keep *c)
     return need(step, c->path, ACL_LOCK);
 }
 
-/* A sequencer is no secret: readers see it, and others can guess it. */
+/* Releasing needs the right to lock, because a sequencer is no secret: readers see it, and others
+ * can guess it. */
 static enum err may_release_kept(struct step *step, const Coord__V1__ReleaseKept *c)
 {
     return need(step, c->path, ACL_LOCK);
@@ -171,7 +172,7 @@ static enum err may_release_kept(struct step *step, const Coord__V1__ReleaseKept
 
 /* ---- write sets ---- */
 
-/* It changes no content, but a ForceUnlock behind it may then pass the lock on. */
+/* A Keep changes no content, but a later ForceUnlock may then pass the lock on. */
 static void touch_keep(const struct touching *t, const Coord__V1__Keep *c)
 {
     if (c->handle != 0)

@@ -53,7 +53,7 @@ bool quota_names_later_kind(const Coord__V1__Quota *c)
     return later;
 }
 
-/* No node changes, so the revision stays. */
+/* Setting a quota changes no node, so it takes no revision. */
 static enum err command_set_quota(struct step *step, const Coord__V1__Quota *c)
 {
     struct state *s = step->state;

@@ -1,7 +1,7 @@
 /* revocation.c - adds a revocation list. See revocations.h. */
 #include "coordd/state/commands/family.h"
 
-/* No node changes, so the revision stays. */
+/* Adding a list changes no node, so it takes no revision. */
 static enum err command_add_revocations(struct step *step, const Coord__V1__RevocationList *c)
 {
     struct state *s = step->state;

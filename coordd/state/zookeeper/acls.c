@@ -1,4 +1,5 @@
-/* acls.c - ZooKeeper's ACLs: which are valid, whom they allow what, and sharing them. */
+/* acls.c - validates ZooKeeper's ACLs, checks permissions against them, and shares equal ones
+ * between nodes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,7 +28,7 @@ struct network {
     uint32_t address, mask;
 };
 
-/* An IPv4 address, with or without the length of a prefix. */
+/* Parses an IPv4 address, with or without a prefix length. */
 static bool parse_network(struct slice text, struct network *ret)
 {
     struct reader r = reader_of(text);
@@ -67,7 +68,8 @@ bool zk_is_sasl(struct slice scheme)
     return is(scheme, "sasl");
 }
 
-/* An id with a realm has the form NAME[/HOST]@REALM. */
+/* True if the id is a valid SASL principal. An id with a realm must have the form
+ * NAME[/HOST]@REALM. */
 static bool is_principal(struct slice id)
 {
     size_t at = length_before(id, '@'), slash = length_before(id, '/');
@@ -207,7 +209,7 @@ struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms)
     return zk_acl_from_entries(s, entries, 1);
 }
 
-/* A usual ACL belongs to the node, as its name does, and the quota `nodes` bounds it. */
+/* An ACL of usual size is free, as the node's name is. The quota `nodes` bounds those. */
 int64_t zk_acl_quota_bytes(const struct zk_acl *acl)
 {
     enum { FREE_BYTES = 64 };

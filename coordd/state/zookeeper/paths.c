@@ -1,4 +1,5 @@
-/* paths.c - between the paths of ZooKeeper's clients and the cell's. See zookeeper.h. */
+/* paths.c - converts between the paths of ZooKeeper's clients and those of the cell. See
+ * zookeeper.h. */
 #include <string.h>
 
 #include "coordd/state/zookeeper/inner.h"
@@ -63,14 +64,15 @@ static uint64_t levels_of(struct slice path)
     return levels;
 }
 
-/* Quotas and access lists are looked up at each level. */
+/* Each level of the path adds weight, because quotas and access lists are looked up at each. */
 uint64_t zk_path_weight(struct slice root, struct slice path)
 {
     enum { NODE = 64, LEVEL = 16 };
     return NODE + LEVEL * (levels_of(root) + levels_of(path)) + root.length + path.length;
 }
 
-/* Besides control characters: the private use area, and all from U+FFF0 on. */
+/* The cell already forbids control characters. ZooKeeper also forbids the private use area, and all
+ * code points from U+FFF0 on. */
 bool zk_path_has_legal_characters(struct slice path)
 {
     for (size_t i = 0, length; i < path.length; i += length) {

@@ -96,7 +96,8 @@ static enum err may_init(struct step *step, const Coord__V1__ZooKeeperInit *c)
     return need(step, c->path, ACL_ADMIN);
 }
 
-/* It also affects every name below the path. Only the caller knows which of them are cached. */
+/* An init also affects every path below its own. The write set is incomplete, because only the
+ * caller knows which of those paths are cached. */
 static void touch_init(struct touching *t, const Coord__V1__ZooKeeperInit *c)
 {
     struct slice path = slice_of_string(c->path), rest;
@@ -121,7 +122,8 @@ static enum err refuse_node(struct step *step, enum err e, const char *path, con
 
 static struct node *add_imported(struct step *step, struct node *parent, struct slice name)
 {
-    struct znode_fields as_imported = parent->znode->fields; /* its counter includes this child */
+    /* Its imported counter already includes this child. */
+    struct znode_fields as_imported = parent->znode->fields;
     struct node *node = node_add(step->state, parent, name, NULL, step_revision(step));
     znode_put_fields(step->state, parent, &as_imported);
     return node;
@@ -153,7 +155,7 @@ static enum err import_node(struct step *step, struct slice root, const Coord__V
                     (int64_t)c->data.len + zk_acl_quota_bytes(acl) - (int64_t)replaced);
     if (e != ERR_OK)
         return e;
-    step->changed = false; /* a revision of its own */
+    step->changed = false; /* each node gets its own revision */
     if (is_new) {
         node = add_imported(step, parent, path_name(path));
         node->created_ms = c->ctime_ms < s->time_ms ? c->ctime_ms : s->time_ms;
@@ -169,7 +171,8 @@ static enum err import_node(struct step *step, struct slice root, const Coord__V
     return ERR_OK;
 }
 
-/* The history has no gaps, so it starts anew behind a leap. Each event has its own revision. */
+/* Adds the import's events to the history, each with its own revision. The history must have no
+ * gaps, so it restarts if the revision has leapt. */
 static void record_history(struct step *step, uint64_t before, uint64_t start, uint32_t first_event)
 {
     struct state *s = step->state;
@@ -194,7 +197,7 @@ static enum err command_import(struct step *step, const Coord__V1__ZooKeeperImpo
     if (tree == ZK_TREE_NONE)
         return step_refuse(step, ERR_NO_NODE, "root: is not a ZooKeeper tree");
     if (tree == ZK_TREE_SERVES && c->done && c->n_nodes == 0)
-        return ERR_OK; /* a repetition */
+        return ERR_OK; /* a repeated request */
     if (tree == ZK_TREE_SERVES)
         return step_refuse(step, ERR_INVALID, "root: the tree serves clients already");
     undo_open(s);
@@ -235,7 +238,7 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
             return no(k, ERR_TOO_LARGE,
                       is_large ? "data: the limit is 3 MiB for a node"
                                : "data: the limit is 1 MiB for a node");
-        if (!is_large || i + 1 < c->n_nodes) /* the last may be larger than all */
+        if (!is_large || i + 1 < c->n_nodes) /* the last node may exceed the limit */
             bytes += node->data.len;
     }
     if (c->n_nodes > IMPORT_NODES_MAX || bytes > IMPORT_BYTES_MAX)
@@ -245,7 +248,8 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
     return check_path(c->root, k);
 }
 
-/* A leap of the revision drops the history of the whole cell, and cannot be undone. */
+/* A leap of the revision needs an admin of the root, because it drops the whole cell's history, and
+ * cannot be undone. */
 static enum err may_import(struct step *step, const Coord__V1__ZooKeeperImport *c)
 {
     if (c->above_zxid >= step->state->revision && need(step, "/", ACL_NAMED_ADMIN) != ERR_OK)

@@ -17,12 +17,12 @@ struct node;
 
 struct zk_trees {
     uint64_t nodes_count, ephemerals_count, sessions_count;
-    struct avl acls;       /* of struct zk_acl, by their bytes */
+    struct avl acls;       /* the shared ACLs (struct zk_acl), by their bytes */
     struct zk_acl *unused; /* ACLs that may have lost their last node */
-    struct avl reapable;   /* of struct znode, by serial */
+    struct avl reapable;   /* containers and TTL nodes (struct znode), by serial */
     uint64_t last_serial;
-    struct state_event_acls removed; /* of the node that was removed last */
-    struct zk_result *last_result;   /* of the current batch */
+    struct state_event_acls removed; /* the ACLs of the node that was removed last */
+    struct zk_result *last_result;   /* the last result of the current batch */
 };
 
 enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER = 8 };
@@ -41,7 +41,7 @@ struct znode {
     struct record record;
     struct node *node;
     struct znode_fields fields;
-    /* In memory only. */
+    /* The fields below are not stored. */
     uint64_t descendants_count;
     uint64_t names_bytes; /* the total length of its children's names */
     uint32_t path_bytes;

@@ -12,10 +12,11 @@
 
 enum {
     SUFFIX_BYTES_MAX = 11, /* ten digits, and a sign after the counter has wrapped */
-    /* Of the ACLs that a request's parts ask, once for each identity; beyond it SYSTEMERROR. */
+    /* The limit on the ACL bytes that a request's parts check, counted once for each identity.
+     * Beyond it, the request gets SYSTEMERROR. */
     JUDGED_BYTES_MAX = 32 * 1024 * 1024,
-    IDENTITIES_FREE = 4,    /* a write with so many weighs no more than any command */
-    PATH_WEIGHT_FREE = 512, /* likewise */
+    IDENTITIES_FREE = 4,    /* up to this many identities add no weight to a write */
+    PATH_WEIGHT_FREE = 512, /* paths up to this weight add none either */
     PATH_WEIGHT_PER_RECORD = 32,
 };
 
@@ -27,11 +28,11 @@ struct writing {
     uint64_t *judged_bytes;
 };
 
-/* A client's path, and what it is in the cell. */
+/* A client's path as a path of the cell, and its node. */
 struct place {
     char room[ZK_PATH_BYTES];
     struct slice path;
-    struct node *node; /* NULL: there is none */
+    struct node *node; /* NULL if the node does not exist */
 };
 
 static enum err locate(const struct writing *w, struct slice path, struct place *p)
@@ -49,7 +50,7 @@ static bool locate_legal(const struct writing *w, struct slice path, struct plac
     return locate(w, path, p) == ERR_OK && zk_path_has_legal_characters(path);
 }
 
-/* The cell's access lists apply to the relay's principal. */
+/* True if the cell's access lists deny the right to the relay's principal. */
 static bool lists_deny(const struct writing *w, struct slice path, enum acl_right needed)
 {
     return has_acls(w->step->state) && need_at(w->step, path, needed) != ERR_OK;
@@ -72,7 +73,8 @@ static bool lacks_room(const struct writing *w, const struct place *p, uint64_t 
     return has_path_quotas(w->step->state) && quota_judge(w->step, p->room, nodes, bytes) != ERR_OK;
 }
 
-/* The parent is what stands before the last slash, whatever follows that. `p` is the child's. */
+/* Finds the parent, which is the path before the last slash, even if the rest is invalid. `p` and
+ * `located` are the result of locating the child. */
 static enum zk_error find_parent(const struct writing *w, struct slice path, const struct place *p,
                                  enum err located, struct node **ret)
 {
@@ -175,7 +177,8 @@ static enum zk_error delete_node(const struct writing *w, const Coord__V1__ZooKe
     return ZK_OK;
 }
 
-/* The node of a set, a set ACL or a check, which needs `perms` and has the version asked for. */
+/* Finds the node of a set, a set ACL or a check. It then checks `perms` and the expected
+ * version. */
 static enum zk_error find(const struct writing *w, const Coord__V1__ZooKeeperPart *c,
                           uint32_t perms, struct place *p)
 {
@@ -210,7 +213,7 @@ static enum zk_error set(const struct writing *w, const Coord__V1__ZooKeeperPart
     return ZK_OK;
 }
 
-/* It has no event, and so takes no revision. */
+/* Setting an ACL has no event, and so takes no revision. */
 static enum zk_error set_acl(const struct writing *w, const Coord__V1__ZooKeeperPart *c,
                              struct zk_part_result *result)
 {
@@ -261,7 +264,7 @@ static void apply_parts(const struct writing *w, const Coord__V1__ZooKeeperWrite
     struct step *step = w->step;
     struct state *s = step->state;
     result->parts = arena_take(&s->arena, c->n_parts * sizeof *result->parts);
-    if (c->n_parts > 1) /* a part alone fails before it changes anything */
+    if (c->n_parts > 1) /* a single part fails before it changes anything */
         undo_open(s);
     for (uint32_t i = 0; i < c->n_parts && result->error == ZK_OK; i++) {
         result->failed = i;
@@ -274,7 +277,8 @@ static void apply_parts(const struct writing *w, const Coord__V1__ZooKeeperWrite
         step_take_back(step, result->events_begin);
 }
 
-/* The session, if this is its next write; else NULL. */
+/* Returns the session and counts the write, if this is the session's next write. Otherwise returns
+ * NULL. */
 static struct session *admit(struct state *s, const Coord__V1__ZooKeeperWrite *c)
 {
     struct session *session = sessions_find(s, c->session);
@@ -325,7 +329,7 @@ static enum err command_write(struct step *step, const Coord__V1__ZooKeeperWrite
         apply_parts(&w, c, result);
     result->events_end = out->events_count;
     result->zxid = s->revision;
-    return result->error == ZK_OK ? ERR_OK : ERR_INVALID; /* only the audit log looks at it */
+    return result->error == ZK_OK ? ERR_OK : ERR_INVALID; /* only the audit log uses this result */
 }
 
 static bool is_well_formed(const Coord__V1__ZooKeeperPart *c, const struct limits *limits)
@@ -353,7 +357,8 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
     for (size_t i = 0; i < c->n_parts; i++)
         paths += zk_path_weight(slice_of_string(c->root), slice_of_string(c->parts[i]->path));
     uint64_t records = paths > PATH_WEIGHT_FREE ? paths / PATH_WEIGHT_PER_RECORD : 0;
-    /* Each identity meets each entry of an ACL. In a multi, JUDGED_BYTES_MAX bounds that too. */
+    /* Each identity is compared with each entry of an ACL. In a multi, JUDGED_BYTES_MAX also bounds
+     * that work. */
     if (c->n_parts > 1)
         return records + (1 + c->n_identities / 4) * c->n_parts;
     return records + (c->n_identities > IDENTITIES_FREE ? c->n_identities : 0);

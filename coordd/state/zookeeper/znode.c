@@ -37,7 +37,7 @@ static uint64_t weight_of(const struct node *node)
     return zk_path_weight(slice_of(NULL, 0), node_path(node, room));
 }
 
-/* The node, which has no children, enters (1) or leaves (-1) its tree. */
+/* Updates the tree's counts when a node without children enters (`by` is 1) or leaves (-1). */
 static void count(struct state *s, struct node *node, int by)
 {
     s->zookeeper.nodes_count += (uint64_t)by;

@@ -28,15 +28,17 @@ enum zk_error {
 };
 
 enum {
-    /* The weight of a session's ephemeral nodes, which are all deleted in one step; beyond it
-     * SYSTEMERROR. */
+    /* The limit on the weight of a session's ephemeral nodes, which are all deleted in one step. A
+     * create beyond it gets SYSTEMERROR. */
     ZK_EPHEMERALS_WEIGHT_MAX = 4 * 1024 * 1024,
-    ZK_ACL_ENTRIES_MAX = 256,       /* of a node; beyond it INVALIDACL */
-    ZK_ACL_BYTES_MAX = 64 * 1024,   /* of its schemes and ids together; likewise */
+    ZK_ACL_ENTRIES_MAX = 256, /* entries of one node's ACL; more get INVALIDACL */
+    /* The total size of an ACL's schemes and ids; more get INVALIDACL. */
+    ZK_ACL_BYTES_MAX = 64 * 1024,
     ZK_FRAME_BYTES_USUAL = 1048575, /* ZooKeeper's default limit for a request */
     /* Below this feature level, a tree has the limits of the cell, and no `sasl` ACL. */
     ZK_LARGE_LEVEL = 5,
-    ZK_DATA_BYTES_MAX = 3 * 1024 * 1024, /* of a node or a request; it must fit into a message */
+    /* The data of a node or a request, which must fit into a message. */
+    ZK_DATA_BYTES_MAX = 3 * 1024 * 1024,
     ZK_PATH_LEVELS_MAX = 256,
     ZK_PATH_BYTES = STATE_PATH_BYTES_HARD + 1,
 };
@@ -145,7 +147,7 @@ struct zk_part_result {
 
 /* The result of a ZooKeeperWrite, which has no other answer. */
 struct zk_result {
-    const struct zk_result *next; /* in the batch */
+    const struct zk_result *next; /* the batch's next result */
     uint64_t session, number;
     bool is_void; /* out of order, or its session or tree is gone; nothing below is set */
     uint32_t events_begin, events_end; /* its range in the batch's events; always set */
