@@ -39,7 +39,7 @@ static bool denies_subtree(struct service *sv, struct client_stream *s, uint64_t
            access_denies(sv, s, seq, op, top, ACL_READ);
 }
 
-/* Every principal may ask about itself. */
+/* Returns true if a GetAcl request is denied. Every principal may ask about its own right. */
 static bool denies_acl(struct service *sv, struct client_stream *s, uint64_t seq,
                        const Coord__V1__GetAcl *asked)
 {
@@ -79,7 +79,7 @@ bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t se
     case COORD__V1__READ__OP_CHECK:
     case COORD__V1__READ__OP_SESSIONS:
         return false;
-    default: /* a kind of read without a rule is closed */
+    default: /* a kind of read without its own rule needs an admin */
         return access_denies(sv, s, seq, "read", "/", ACL_NAMED_ADMIN);
     }
 }

@@ -50,7 +50,8 @@ static const char *path_of(const ProtobufCMessage *request, unsigned op_case)
     return wire_operation_path(op);
 }
 
-/* A fixed stride could always hit the same step of a client's loop. */
+/* Chooses a random distance to the next sample. A fixed stride could always hit the same step of a
+ * client's loop. */
 static void schedule_sample(struct activity *a)
 {
     if (++a->samples_count == STRIDE_SAMPLES) {
@@ -140,7 +141,7 @@ static void slow_write_release(struct slow_write *w)
     *w = (struct slow_write){0};
 }
 
-/* Forgets old writes, and returns the place of the fastest that is left. */
+/* Forgets old writes, updates the bar for new ones, and returns the fastest entry that is left. */
 static struct slow_write *lower_bar(struct activity *a, int64_t now_ns)
 {
     struct slow_write *fastest = a->slowest;
@@ -160,7 +161,7 @@ static struct slow_write *lower_bar(struct activity *a, int64_t now_ns)
     return fastest;
 }
 
-/* To be freed. */
+/* Returns the path that a write is reported under. The caller frees it. */
 static char *path_of_write(const Coord__V1__Command *c)
 {
     const Coord__V1__ZooKeeperWrite *w = c->zookeeper_write;
@@ -176,7 +177,8 @@ static char *path_of_write(const Coord__V1__Command *c)
     return check_strdup(has_path ? room : w->root);
 }
 
-/* The leader's own commands have no principal, and are no requests. */
+/* Records the batch's oldest write among the slowest. It skips the leader's own commands, which
+ * have no principal. */
 static void note_slow(struct service *sv, const struct batch *b, int64_t total_ns)
 {
     struct activity *a = &sv->activity;
@@ -205,8 +207,8 @@ static void note_slow(struct service *sv, const struct batch *b, int64_t total_n
     coord__v1__command__free_unpacked(c, NULL);
 }
 
-/* All writes of a batch count with the time of its first. One that waited for caches has its own.
- */
+/* All writes of a batch are counted with the latency of its first. Only the oldest write gets its
+ * own latency, if it waited for client caches. */
 void activity_delivered(struct service *sv, const struct batch *b)
 {
     struct activity *a = &sv->activity;

@@ -11,14 +11,15 @@
 #include "libcoord/base/histogram.h"
 
 enum {
-    ACTIVITY_BUCKETS = 104,   /* four for each power of two; the last takes all from 117 s */
-    ACTIVITY_SLOTS = 128,     /* keys that hash to one slot compete for it */
-    ACTIVITY_SHOWN_MAX = 10,  /* entries of each list; the others are left out */
+    ACTIVITY_BUCKETS = 104,  /* four for each power of two; the last has all durations from 117 s */
+    ACTIVITY_SLOTS = 128,    /* keys that hash to one slot compete for it */
+    ACTIVITY_SHOWN_MAX = 10, /* entries in each reported list; the others are left out */
     ACTIVITY_SLOW_MS = 60000, /* a slow write is forgotten after this time */
     ACTIVITY_SAMPLING_MS = 10000,
 };
 
-/* The key that has the majority of its slot (Boyer and Moore, 1991). */
+/* A slot of a table of busy keys. It holds the key with the majority of the slot's samples (Boyer
+ * and Moore, 1991). */
 struct busy {
     uint64_t key, votes;
     uint64_t count;     /* requests since the key took the slot */
@@ -26,7 +27,7 @@ struct busy {
 };
 
 struct slow_write {
-    int64_t done_ns, total_ns; /* 0: unused */
+    int64_t done_ns, total_ns; /* total_ns is 0 in an unused entry */
     int64_t caches_ns, queue_ns, commit_ns;
     uint64_t session;
     uint32_t batch_count;
@@ -47,7 +48,8 @@ struct activity {
     int64_t applied_ns; /* when the entry that is being delivered was applied */
 
     struct slow_write slowest[ACTIVITY_SHOWN_MAX];
-    int64_t slow_bar_ns, slow_bar_until_ns; /* until then, only a slower write enters */
+    /* Until slow_bar_until_ns, only a write slower than slow_bar_ns is recorded. */
+    int64_t slow_bar_ns, slow_bar_until_ns;
 
     struct busy *sessions, *paths; /* owned; ACTIVITY_SLOTS each; NULL until first asked for */
     int64_t sampled_since_ns, sampled_until_ns, halved_ns;

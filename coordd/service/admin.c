@@ -8,7 +8,7 @@
 #include "coordd/service/inner.h"
 #include "libcoord/base/check.h"
 
-enum { ADMIN_BYTES_MAX = 4096 /* of a request; beyond it TOO_LARGE */ };
+enum { ADMIN_BYTES_MAX = 4096 /* a larger request gets TOO_LARGE */ };
 
 static void drop_first(struct admin_queue *q)
 {
@@ -39,8 +39,9 @@ static void enqueue(struct admin_queue *q, const struct client_stream *s,
     q->asked = true;
 }
 
-/* A server that admits `anonymous` takes links from anybody too. member:0 has the certificate
- * that all seats share. */
+/* Returns true, and answers with PERMISSION, if the principal may not rejoin as this seat. member:0
+ * has the certificate that all seats share. `anonymous` passes, because a server that admits it
+ * also accepts links from anybody. */
 static bool denies_seat(struct service *sv, struct client_stream *s, uint32_t seat)
 {
     char owner[sizeof "member:4294967295"], why[PRINCIPAL_BYTES_MAX + 80];

@@ -66,8 +66,8 @@ static void put_acl(struct buffer *entry, const Coord__V1__Acl *list)
                          list->entries[i]->who);
 }
 
-/* What a client can repeat at will without an admin's right must not displace an admin's entries.
- */
+/* Returns the audit class of an action. An action that a client can repeat at will without an
+ * admin's right counts as a write, so that it cannot displace an admin's entries. */
 static enum audit_class class_of_action(const struct state_audit *applied)
 {
     const Coord__V1__Command *c = applied->command;

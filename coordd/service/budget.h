@@ -16,7 +16,7 @@ enum {
     WORK_ITEM = 5,         /* to find, add or free one, or to append to a message */
     WORK_CHANGE = 20,      /* to queue a command, or to change a record of the state */
     WORK_SEND = 50,        /* a message to a client, or a line in the log file */
-    WORK_BYTES = 64,       /* so many encoded bytes are one unit */
+    WORK_BYTES = 64,       /* this many encoded bytes cost one unit */
     WORK_TURN = 50 * 1000, /* the default of replica_config.turn_work */
 };
 

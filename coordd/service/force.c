@@ -1,11 +1,11 @@
-/* force.c - a lock is taken by force from one grant, and from nobody who gets it afterwards.
+/* force.c - makes a ForceUnlock revoke only the grant that it names, and never a later one.
  *
- * From LEVEL_ACCESS on, the state checks the grant. Below that level the command takes the lock
- * from whoever holds it when it is applied. So it is ordered only behind a state in which that
- * grant holds the lock, and while nothing is under way that may end that: a lock passes on when
- * its holder's own session releases it, deletes the node or ends. What comes later is ordered
- * behind it. Nothing else can get in between, also if another leads from then on, for it goes on
- * with our slots or leaves them empty. */
+ * From LEVEL_ACCESS on, the state checks the grant. Below that level, the command revokes whichever
+ * grant holds the lock when it is applied. So the leader queues it only while the named grant holds
+ * the lock, and no queued or proposed command may end that grant. A grant ends when its own session
+ * releases the lock, deletes the node or ends. Later commands are ordered after the ForceUnlock. A
+ * new leader cannot insert a command before it either, because it keeps our slots or leaves them
+ * empty. */
 #include <string.h>
 
 #include "coordd/service/inner.h"
@@ -36,10 +36,9 @@ static bool batches_may_end_grant(struct service *sv, const struct list *batches
         if (!budget_take(&sv->budget,
                          bytes->length / WORK_BYTES +
                              container_of(at, struct batch, place)->commands_count * WORK_ITEM))
-            return true; /* it is tried again, at the latest when the holder's commands are applied
-                          */
+            return true; /* out of budget: the ForceUnlock is retried later */
         batch = coord__v1__batch__unpack(NULL, bytes->length, bytes->data);
-        CHECK(batch != NULL); /* it was packed here */
+        CHECK(batch != NULL); /* this server packed the batch */
         for (size_t i = 0; i < batch->n_commands && !found; i++)
             found = state_may_end_grant(sv->state, path, batch->commands[i]);
         coord__v1__batch__free_unpacked(batch, NULL);
@@ -47,7 +46,8 @@ static bool batches_may_end_grant(struct service *sv, const struct list *batches
     return found;
 }
 
-/* The slot of the holder's session rules out most cases without decoding a batch. */
+/* True if a queued or proposed command may end the holder's grant. The force_slot of the holder's
+ * session rules out most cases without decoding a batch. */
 static bool grant_may_end(struct service *sv, struct slice path, uint64_t holder)
 {
     return slot_of(sv, holder)->last > status_applied(sv) &&
@@ -55,8 +55,9 @@ static bool grant_may_end(struct service *sv, struct slice path, uint64_t holder
             batches_may_end_grant(sv, &sv->queue.batches, path));
 }
 
-/* A deposed leader may not have seen the grant, so the refusal goes through the log like any
- * other answer to a write: as the check of a sequencer of instance 0, which no node has. */
+/* Queues the refusal of a ForceUnlock. A deposed leader may not have seen the grant, so the refusal
+ * goes through the log like any other answer to a write. It is a transaction that checks a
+ * sequencer of instance 0, which no node has. */
 static bool enter_refusal(struct service *sv, struct client_stream *s, uint64_t seq,
                           const Coord__V1__Command *command, uint64_t origin)
 {

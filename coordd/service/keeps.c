@@ -4,7 +4,7 @@
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 
-enum { ROUNDING_MS = 3 }; /* of the wall times that are compared */
+enum { ROUNDING_MS = 3 }; /* allows for the rounding of the compared wall times */
 
 /* ---- the clock ---- */
 
@@ -21,7 +21,8 @@ void keeps_clock_read(struct service *sv)
     t->reading_due_ns = sv->now_ns + ms_to_ns(KEEP_READING_EVERY_MS);
 }
 
-/* The age of the last reading at read_ns, as far as all known wall clocks confirm it. */
+/* Returns how old the last reading was at read_ns, as far as all known wall clocks confirm that
+ * age. */
 static uint64_t age_when_read_ms(const struct service *sv)
 {
     const struct keep_timer *t = &sv->keeps;
@@ -73,7 +74,8 @@ uint64_t keeps_queue(struct service *sv, const Coord__V1__Command *command, uint
     return requests_queue(sv, &timed, origin);
 }
 
-/* If the queue is full, the next reading will do. */
+/* Queues a reading of the keep clock. If the queue is full, the reading is dropped, and the next
+ * one replaces it. */
 static void propose_reading(struct service *sv)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
@@ -99,7 +101,8 @@ static bool propose_end(struct service *sv, const struct keep_end *end)
     return blocked_own(sv, &command);
 }
 
-/* Returns when to look again. Readings are rounded down, so the clock must be past an end. */
+/* Proposes the expiries that are due, and returns when to check again. Readings are rounded down,
+ * so the clock must be strictly past a lock's end. */
 static int64_t propose_ends(struct service *sv)
 {
     const struct keep_end *end;

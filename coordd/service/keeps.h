@@ -14,14 +14,14 @@
 
 struct service;
 
-enum { KEEP_READING_EVERY_MS = 10000 }; /* while a lock is kept */
+enum { KEEP_READING_EVERY_MS = 10000 }; /* the interval while any lock is kept */
 
 struct keep_timer {
     /* When this member applied or loaded the last reading. The wall time is 0 during the start. */
     int64_t read_ns, read_wall_ms;
     uint64_t read_clock_ms;
 
-    /* At the leader. */
+    /* Only the leader uses the fields below. */
     int64_t base_ns;
     uint64_t base_ms; /* the clock at base_ns */
     int64_t due_ns, reading_due_ns;

@@ -50,7 +50,7 @@ void level_stamp_write(const struct service *sv, const Coord__V1__Write *write,
     command->creates_node = write->creates_node && level >= LEVEL_0_5;
 }
 
-/* The first server that is not known to support the level; 0: none. */
+/* Returns the lowest id of a server that is not known to support the level, or 0. */
 static uint32_t first_below(const struct service *sv, uint32_t level, struct paxos_peer *peer)
 {
     const struct cell_config *list = status_members(sv);

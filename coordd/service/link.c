@@ -12,13 +12,15 @@
 
 enum {
     WHY_BYTES_MAX = 200,
-    /* Sent to a link for one block. Further reads are THROTTLED, so that the stream survives. */
+    /* The most bytes that one block sends to a link before further reads get THROTTLED. This keeps
+     * the stream from overflowing. */
     LINK_READS_BYTES_MAX = 2 * 1024 * 1024,
 };
 
 /* ---- life ---- */
 
-/* Where a step stops must not show in a report, so the budget binds only after set_limit. */
+/* The point at which a step stops must not affect what clients are told. So the budget is
+ * unbounded, except between set_limit and lift_limit. */
 void link_init(struct service *sv, const struct link_host *host)
 {
     sv->link_host = host;
@@ -40,7 +42,7 @@ void link_serve(struct service *sv, bool refuses)
 
 /* ---- beginning and ending ---- */
 
-/* NULL if this server lacks the link, or it has ended. */
+/* Returns the link's stream, or NULL if this server lacks the link or the link has ended. */
 static struct client_stream *live(const struct service *sv, uint64_t id)
 {
     struct client_stream *s = streams_find(sv, id);
@@ -113,8 +115,8 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
-    /* All servers must answer alike, so these are the words of 0.3.0. The library names the cause.
-     */
+    /* All servers must give the same answer, so this is the text of release 0.3.0. The library
+     * tells the user the real cause. */
     if (level_needed(c) > status_members(sv)->level)
         return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;
@@ -129,7 +131,8 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
     return NULL;
 }
 
-/* A write that an earlier link has brought keeps its answer, or its place in a queue. */
+/* True if the write is new and may grow the state. A write that an earlier link has already brought
+ * keeps its answer, or its place in a queue. */
 static bool takes_space(const struct service *sv, const Coord__V1__Command *c)
 {
     struct slice kept;
@@ -197,7 +200,8 @@ void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q)
         requests_look_now(sv, s, q);
 }
 
-/* No transport says when a link has drained, so a watch that is too far behind gets a RESYNC. */
+/* Brings the link's watches up to date. No transport reports when a link has drained, so a watch
+ * that lags too much gets a RESYNC. */
 static void settle(struct service *sv, struct client_stream *s)
 {
     if (s->closing)
@@ -313,7 +317,8 @@ bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat 
     struct slice secret = slice_of(beat->secret.data, beat->secret.len);
     struct lease *l = leases_find(sv, beat->session);
 
-    if (beat->session > state_sessions_opened(sv->state)) /* this server may be behind */
+    /* This server may not have applied the Open yet. */
+    if (beat->session > state_sessions_opened(sv->state))
         return false;
     *ret = COORD__V1__STATUS__EXPIRED;
     if (l == NULL || !state_session_authentic(sv->state, beat->session, secret) ||

@@ -11,14 +11,15 @@
 
 #include "coordd/service/service.h"
 
-/* Set in the id of a link's stream, and in no id of the transport. */
+/* This bit is set in the id of every link's stream, and never in a stream id of the transport. */
 #define LINK_STREAM (UINT64_C(1) << 63)
 
 /* The replica, as the service sees it in place of consensus (status.h). */
 struct link_host {
     struct cell_config members;
     uint32_t linked; /* the connected members, as a mask by index in `members` */
-    uint32_t program_levels[CELL_MEMBERS_MAX]; /* by place; 0: no link */
+    /* Each member's highest feature level, by place; 0: not connected. */
+    uint32_t program_levels[CELL_MEMBERS_MAX];
     uint32_t stored_level;
     bool holds_level;
     void *context; /* borrowed */
@@ -45,7 +46,7 @@ struct link_block {
     enum { LINKS_LISTEN, LINKS_SETTLE, LINKS_MARK, LINKS_FLUSH } stage;
     struct list todo; /* streams left in this stage, by client_stream.dirty */
     uint64_t step;    /* the value of service.steps in all steps of the block */
-    uint64_t until;   /* it pauses when budget.work reaches this */
+    uint64_t until;   /* the block pauses when budget.work reaches this value */
     bool with_progress_marks;
 };
 

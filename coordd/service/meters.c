@@ -16,15 +16,18 @@
 #include "libcoord/base/tally.h"
 
 enum { SECOND_NS = 1000000000, SWEEP_COUNT_MIN = 64, WHY_BYTES = PRINCIPAL_BYTES_MAX + 192 };
-/* Below one part in so many of the state's limit, a principal is not the one who filled it. */
+/* A principal that uses less than this fraction (1/16) of the state's limit is never refused for
+ * its share. */
 enum { MEMORY_HARMLESS_PART = 16 };
 
 struct meter {
     struct avl_node by_principal;
     uint64_t watches, watches_max, rate_max, memory_max;
-    int64_t full_at_ns; /* a token bucket that holds one second of requests is full again then */
-    int64_t second;     /* of the last admitted request */
-    uint64_t admitted, admitted_before; /* in that second, and in the one before it */
+    /* When the token bucket, which holds one second of requests, is full again. */
+    int64_t full_at_ns;
+    int64_t second; /* the second in which the last request was admitted */
+    /* The requests admitted in `second`, and in the second before it. */
+    uint64_t admitted, admitted_before;
     char principal[];
 };
 
@@ -146,7 +149,8 @@ static bool throttle(struct service *sv, struct client_stream *s, uint64_t seq, 
     return true;
 }
 
-/* THROTTLED promises that nothing changes, but an earlier stream may have brought this write. */
+/* True if an earlier stream of the session may already have queued this write. It must then not get
+ * THROTTLED, which promises that nothing changes. */
 static bool may_be_ordered(const struct service *sv, const struct client_stream *s, uint64_t seq)
 {
     const struct lease *l = leases_find(sv, s->session);
@@ -154,7 +158,8 @@ static bool may_be_ordered(const struct service *sv, const struct client_stream 
     return l != NULL && status_applied(sv) < s->settled_slot && seq <= leases_last_seq(sv, l);
 }
 
-/* A candidate that gives up clears its value this way, and may end its session right behind. */
+/* True if the Put conditionally empties a node. A candidate that gives up clears its value in this
+ * way, and may end its session right afterwards. */
 static bool retracts(const struct service *sv, const char *principal, const Coord__V1__Put *put)
 {
     struct slice content;
@@ -198,7 +203,8 @@ static bool is_over_memory(struct service *sv, const char *principal, char *why,
     return true;
 }
 
-/* Only a write can free stored answers, so one at a time still passes. */
+/* Returns true, and refuses the write, if the principal is over its memory limit. Only a write can
+ * free stored answers, so one write at a time still passes. */
 static bool lacks_memory(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command)
 {
@@ -210,8 +216,8 @@ static bool lacks_memory(struct service *sv, struct client_stream *s,
     if (!acquires && s->last_slot <= status_applied(sv) && s->blocked_count == 0 &&
         state_frees_all_answers(sv->state, command))
         return false;
-    /* A resent write that was passed over stores nothing. Until it is answered, its client cannot
-     * free the answers after it. */
+    /* A resent write with an old number stores nothing. Until it is answered, its client cannot
+     * free the later answers. */
     if (command->seq <= state_session_last_seq(sv->state, s->session))
         return false;
     if (command_allowed_when_full(command) || lets_go(sv, s, command) ||
@@ -233,7 +239,8 @@ bool meters_refuse_write(struct service *sv, struct client_stream *s,
            throttle(sv, s, command->seq, false);
 }
 
-/* Clients of 0.1.0 do not set `resumed`. They have no certificates. */
+/* True if the watch may be resuming after an Attach. Clients of 0.1.0 do not set `resumed`, and
+ * they have no certificates. */
 static bool resumes(const struct service *sv, const struct client_stream *s,
                     const Coord__V1__Watch *watch)
 {
@@ -251,7 +258,8 @@ bool meters_throttle_read(struct service *sv, struct client_stream *s, const Coo
 
 /* ---- watches ---- */
 
-/* Watches are not replicated, so the leader knows this only of the sessions that it has opened. */
+/* True if the session may have had more than `watches_count` watches. Watches are not replicated,
+ * so the leader knows the peak only for the sessions that it has opened. */
 bool meters_may_have_had_more(const struct service *sv, uint64_t session, size_t watches_count)
 {
     const struct lease *l = leases_find(sv, session);
@@ -263,7 +271,7 @@ bool meters_refuse_watch(struct service *sv, struct client_stream *s, uint64_t s
                          const Coord__V1__Watch *watch)
 {
     const struct meter *m = meter_of(sv, s->principal);
-    bool established = watch->resumed && s->resumes_until_ns != 0; /* however late it comes */
+    bool established = watch->resumed && s->resumes_until_ns != 0; /* even after METERS_RESUME_MS */
     char why[WHY_BYTES];
 
     if (m->watches < m->watches_max || ((established || resumes(sv, s, watch)) &&

@@ -11,15 +11,15 @@
 struct client_stream;
 struct service;
 
-/* Watches survive a change of leader, even above a quota that was lowered: for so long after an
- * Attach, a watch that may be resuming is neither throttled nor refused. */
+/* For this long after an Attach, a watch that may be resuming is neither throttled nor refused. So
+ * watches survive a change of leader, even above a quota that was lowered. */
 enum { METERS_RESUME_MS = 10000 };
 
 struct meters {
     bool active; /* a principal has a quota */
     struct avl by_principal;
     uint64_t first_own_session; /* the first session id of this term; 0: not leading */
-    size_t sweep_at_count;      /* idle meters are freed when there are so many */
+    size_t sweep_at_count;      /* idle meters are freed when the count of meters reaches this */
 };
 
 /* Resets all meters, and counts each principal's watches again. Call it when leadership begins, and

@@ -8,7 +8,7 @@
 #include "libcoord/base/check.h"
 
 struct row {
-    Coord__V1__Quota message; /* first: the listing owns the row through it */
+    Coord__V1__Quota message; /* must be first: the row is freed through this field's address */
     Coord__V1__QuotaLimit limits[QUOTA_KINDS], *pointers[QUOTA_KINDS];
 };
 

@@ -5,8 +5,8 @@
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 
-/* What was taken by force stops the answers that renew, so that the holder's
- * belief runs out even if it does not listen. */
+/* A session that is being killed, or has a revoked lock, gets no renewal. So its lease runs out at
+ * the client even if the client ignores the revocation. */
 Coord__V1__Status renewals_renew(struct service *sv, struct lease *l)
 {
     switch (state_session_hold(sv->state, l->session)) {
@@ -39,7 +39,7 @@ static void answer(struct service *sv, struct client_stream *s, uint64_t session
     Coord__V1__BeatAnswer a = COORD__V1__BEAT_ANSWER__INIT;
 
     if (l != NULL && l->expiring)
-        return; /* whether it lives is being decided */
+        return; /* the session's expiry is proposed, and not decided yet */
     a.session = session;
     a.stamp = stamp;
     a.status = l != NULL && authentic ? renewals_renew(sv, l) : COORD__V1__STATUS__EXPIRED;
@@ -76,7 +76,8 @@ static void wait_for_lease(struct service *sv, struct client_stream *s)
     renewals_want_lease(sv);
 }
 
-/* Without trust in clocks it is not answered, and comes again on a KeepAlive stream. */
+/* With distrusts_clocks the KeepAlive is not answered. The client sends it again on a KeepAlive
+ * stream. */
 void renewals_beat(struct service *sv, struct client_stream *s, const Coord__V1__Beat *beat)
 {
     if (renewals_may_answer(sv)) {
@@ -98,7 +99,8 @@ void renewals_cache_later(struct service *sv, struct client_stream *s, uint64_t 
     wait_for_lease(sv, s);
 }
 
-/* What is left at the end of a term is skipped in the next one, because its stream is closing. */
+/* Answers the stream's waiting KeepAlive and cache request. Requests left over from an earlier term
+ * are skipped, because their stream is closing. */
 static void serve(struct service *sv, struct client_stream *s)
 {
     Coord__V1__CacheRequest cache = COORD__V1__CACHE_REQUEST__INIT;
@@ -117,7 +119,8 @@ void renewals_serve(struct service *sv)
 {
     struct list *first;
 
-    if (list_empty(&sv->renewals) && !sv->lease_awaited) /* that heartbeat may get no grants */
+    /* The awaited heartbeat may get no grants. */
+    if (list_empty(&sv->renewals) && !sv->lease_awaited)
         return;
     if (!renewals_may_answer(sv)) {
         renewals_want_lease(sv);

@@ -111,7 +111,7 @@ void service_flush(struct service *sv)
     streams_flush(sv);
 }
 
-/* The commands of expired timers leave most of the queue to clients. */
+/* The limit leaves most of the queue to clients' commands when many timers expire. */
 bool timers_have_room(const struct service *sv)
 {
     return sv->queue.timer_work < sv->budget.turn;
@@ -128,11 +128,12 @@ void service_end_step(struct service *sv)
 
     if (sv->leading)
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->progress_at_ns);
-    /* A hand-over passes on what is overdue. */
+    /* During a hand-over no timer fires. The next leader gets the overdue ones. */
     if (sv->leading && !sv->handing_over && timers_have_room(sv))
         out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, sv->keeps.due_ns),
                                  ns_min(leases_wake_at(sv), delays_wake_at(sv)));
-    /* The round under way may wait for the followers' disks, or be lost. */
+    /* Wake up for another round, because the one in progress may wait for the followers' disks, or
+     * be lost. */
     if (sv->leading && sv->lease_wanted)
         out->wake_at_ns = ns_min(out->wake_at_ns, status_lease_round_at(sv));
     out->wake_at_ns = ns_min(out->wake_at_ns, caches_wake_at(sv));

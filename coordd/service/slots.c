@@ -7,7 +7,7 @@
 #include "libcoord/base/check.h"
 
 enum {
-    /* With so many commands under way, a batch waits for a whole round trip. */
+    /* With this many commands in flight, a batch waits for a whole round trip. */
     SLOTS_FULL_LOAD = 2048,
 };
 
@@ -57,16 +57,17 @@ void slots_review_waiters(struct service *sv)
 static bool is_large(const struct service *sv, const struct batch *b)
 {
     return b->bytes.length >= PIPELINE_BYTES_MIN || b->commands_count == BATCH_COMMANDS_MAX ||
-           sv->queue.count > 1; /* it grows no more */
+           sv->queue.count > 1; /* a later batch exists, so this one is closed */
 }
 
-/* From when `b` is worth a slot; NEVER_NS: not before the queue or the slots under way change.
+/* Returns the time from which `b` may take a slot, or NEVER_NS if it must wait until the queue or
+ * the slots in flight change.
  *
- * Each slot costs all members a sync. So while some are under way, the next one is to carry as many
- * commands as they do: then a few slots bear whatever load there is. A distant quorum would leave
- * the disks idle that way. There a batch waits only for a part of the round trip, which grows with
- * the load. These further slots carry no further bytes, which would pile up in the log if a
- * link is narrow. */
+ * Each slot costs every member a sync. So while slots are in flight, the next one waits until it
+ * has as many commands as they have together. A few slots then carry any load. With a distant
+ * quorum, that rule would leave the disks idle. There a batch waits only for a part of the round
+ * trip, which grows with the load. These extra slots do not raise the limit on bytes in flight,
+ * which would pile up in the log if a link is narrow. */
 static int64_t due_ns(const struct service *sv, const struct batch *b)
 {
     uint32_t outstanding = status_outstanding(sv), commands = 0;
@@ -99,8 +100,9 @@ int64_t slots_wake_at(const struct service *sv)
     return ns_min(at_ns > sv->now_ns ? at_ns : NEVER_NS, batch_queue_patient_until_ns(&sv->queue));
 }
 
-/* Slots that are chosen together are applied in one step of a follower. And the leader proposes no
- * faster than it delivers. */
+/* True if no further batch may be proposed now. The work in flight is limited because a follower
+ * applies all slots that are chosen together in one step. The leader also proposes no faster than
+ * it delivers results. */
 static bool has_too_much_under_way(const struct service *sv)
 {
     return sv->in_flight_work >= 2 * sv->budget.turn || service_delivers(sv) ||
@@ -122,7 +124,7 @@ struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
     }
     batch = batch_queue_take(&sv->queue);
     value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
-    if (batch->commands_count == 0) { /* reserved: nothing is delivered */
+    if (batch->commands_count == 0) { /* a reserved slot, which has no results to deliver */
         batch_free(batch);
         return value;
     }

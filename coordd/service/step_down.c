@@ -9,9 +9,13 @@
 #include "coordd/service/status_paxos.h"
 #include "libcoord/base/check.h"
 
-/* Of all delays. What goes beyond is left out: the next leader begins those anew. An entry
- * that is too large for a message would reach nobody. */
-enum { DELAYS_BYTES_MAX = 1024 * 1024, DELAY_BYTES = 32 /* beside its name */ };
+/* The limit on the size of all delays in a HandOver entry, because an entry that is too large for a
+ * message would reach nobody. Further delays are left out, and the next leader restarts their
+ * timers. */
+enum {
+    DELAYS_BYTES_MAX = 1024 * 1024,
+    DELAY_BYTES = 32 /* the size of a delay without its path */
+};
 
 static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t heir)
 {
@@ -25,7 +29,8 @@ static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t h
     return true;
 }
 
-/* Answers the request and returns true if no member can take over, or `heir` cannot (0: any). */
+/* Refuses the StepDown request and returns true if no member can take over, or if `heir` cannot.
+ * `heir` is 0 for any member. */
 static bool refuses(struct service *sv, struct client_stream *s, uint32_t heir)
 {
     if (!status_in_contact(sv) || mask_count(cell_mask(status_members(sv), MEMBER_VOTER)) == 1) {
@@ -36,7 +41,9 @@ static bool refuses(struct service *sv, struct client_stream *s, uint32_t heir)
     return heir != 0 && refuses_heir(sv, s, heir);
 }
 
-/* The library of every release passes a reason on to its caller only if it begins with "to:". */
+/* Refuses the StepDown request and returns true if the election would wait for disks. The text
+ * begins with "to:", because the library of every release shows only such a reason to its
+ * caller. */
 static bool refuses_for_disks(struct service *sv, struct client_stream *s)
 {
     if (!status_election_would_wait(sv))
@@ -57,7 +64,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
         return;
     }
     if (asked->to == status_self(sv) && status_in_contact(sv)) {
-        /* Perhaps it was handed over to this one, and the answer to that was lost. */
+        /* An earlier attempt may have made this member the leader, and its answer was lost. */
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__OK, "");
         return;
     }
@@ -66,7 +73,7 @@ void step_down_asked(struct service *sv, struct client_stream *s, const Coord__V
                               "to: is not a voter, so it cannot lead");
         return;
     }
-    if (sv->step_down.stream != 0) /* as during a hand-over: the client asks again */
+    if (sv->step_down.stream != 0) /* another StepDown is pending, so this client must ask again */
         streams_redirect(sv, s);
     else if (!refuses(sv, s, asked->to))
         sv->step_down = (struct pending_step_down){
@@ -115,7 +122,7 @@ static void gather_leases(struct service *sv, Coord__V1__HandOver *h)
         h->leases[h->n_leases++] = left;
     }
     if (h->n_leases == 0)
-        free(list); /* else h->leases[0] is its start */
+        free(list); /* otherwise it is freed below through h->leases[0] */
 }
 
 static void gather_delays(struct service *sv, Coord__V1__HandOver *h)

@@ -1,8 +1,8 @@
 /* term.c - builds what only a leader has when its term begins, and clears it when the term ends.
  *
- * Both take as many rounds as the budget demands. The service leads only in between, and a term
- * begins only when the one before is cleared. The state does not change while a term begins,
- * because nothing is proposed. */
+ * Building and clearing may each take several rounds, because of the budget. The service leads only
+ * between the two, and a term begins only when the previous one is cleared. The state does not
+ * change while a term begins, because nothing is proposed. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 
@@ -42,7 +42,7 @@ bool service_begin_leading(struct service *sv, uint64_t ballot)
     return true;
 }
 
-/* What has a fixed bound. */
+/* Drops the leader's queues in one step, without regard to the budget. */
 static void drop_queues(struct service *sv)
 {
     admin_drop_all(sv);
@@ -77,7 +77,7 @@ void term_clear(struct service *sv)
     if (!drop_timers(sv))
         return;
     sv->term = TERM_NONE;
-    sv->budget.unfinished |= status_established(sv); /* the next term waits */
+    sv->budget.unfinished |= status_established(sv); /* the next term is waiting to begin */
 }
 
 void term_release(struct service *sv)

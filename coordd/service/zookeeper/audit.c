@@ -2,7 +2,7 @@
 #include "coordd/contract/audit_entry.h"
 #include "coordd/service/zookeeper/inner.h"
 
-enum { AUDITED_PARTS_MAX = LIMIT_TRANSACTION_PARTS }; /* the last entry counts the rest */
+enum { AUDITED_PARTS_MAX = LIMIT_TRANSACTION_PARTS }; /* the last entry counts the further parts */
 
 static void report(struct service *sv, const struct state_audit *applied, const char *op,
                    const char *path, size_t omitted)
@@ -21,7 +21,8 @@ static void report(struct service *sv, const struct state_audit *applied, const 
     budget_spend(&sv->budget, WORK_SEND);
 }
 
-/* A sequential node has its suffix. */
+/* Returns the path of a part. For a create it is the resulting path, which has the suffix of a
+ * sequential node. */
 static const char *path_of_part(const struct state_audit *applied, size_t i)
 {
     const Coord__V1__ZooKeeperPart *part = applied->command->zookeeper_write->parts[i];

@@ -56,8 +56,8 @@ struct zk_acl_entry zk_take_acl_entry(struct reader *r)
     return entry;
 }
 
-/* The last zxid that the client saw is of no use: the leader is never behind it, unless the client
- * comes from another service. */
+/* The client's last seen zxid is ignored. The leader's zxid is never lower, unless the client comes
+ * from another service. */
 bool zk_decode_handshake(struct slice frame, struct zk_handshake *ret)
 {
     struct reader r = reader_of(frame);
@@ -71,7 +71,8 @@ bool zk_decode_handshake(struct slice frame, struct zk_handshake *ret)
     return !r.failed;
 }
 
-/* What follows the path: data, ACL, number, TTL and watch. */
+/* Returns the arguments that follow the path, as letters for data, ACL, number, TTL and watch.
+ * Returns NULL for other opcodes. */
 static const char *arguments_of(int32_t opcode)
 {
     switch (opcode) {

@@ -1,8 +1,8 @@
 /* codec.h - the bytes of ZooKeeper's client protocol.
  *
- * A frame is a length and so many bytes. Numbers are big-endian and signed. Strings, buffers and
- * vectors begin with their length, which is -1 for null. A request begins with an xid and an
- * opcode, and a reply with the xid, a zxid and an error code.
+ * A frame is a length followed by that many bytes. Numbers are big-endian and signed. Strings,
+ * buffers and vectors begin with their length, which is -1 for null. A request begins with an xid
+ * and an opcode, and a reply with the xid, a zxid and an error code.
  *
  * Decoding allocates nothing: all slices borrow from the input. */
 #ifndef COORD_SERVICE_ZOOKEEPER_CODEC_H
@@ -12,7 +12,7 @@
 
 enum {
     ZK_LENGTH_BYTES = 4,
-    ZK_HEADER_BYTES = 8, /* of a request */
+    ZK_HEADER_BYTES = 8, /* a request's xid and opcode */
     ZK_PASSWORD_BYTES = 16,
 };
 
@@ -51,7 +51,7 @@ enum zk_opcode {
 
 enum zk_event_type { ZK_CREATED = 1, ZK_DELETED = 2, ZK_DATA_CHANGED = 3, ZK_CHILDREN_CHANGED = 4 };
 
-/* ---- decoding. A reader that has failed stays so, and yields zeros ---- */
+/* ---- decoding; after a failure, a reader stays failed and returns zeros ---- */
 
 int32_t zk_take_int(struct reader *r);
 int64_t zk_take_long(struct reader *r);
@@ -70,11 +70,11 @@ struct zk_handshake {
 };
 bool zk_decode_handshake(struct slice frame, struct zk_handshake *ret);
 
-/* The arguments of an operation with one path. Those that it does not have are 0. */
+/* The arguments of an operation with one path. Arguments that the operation does not have are 0. */
 struct zk_op {
     int32_t opcode;
     struct slice path, data;
-    struct reader acl; /* at the first of acl_count entries */
+    struct reader acl; /* positioned at the first of acl_count entries */
     uint32_t acl_count;
     int32_t number; /* a version, the mode of a node or of a watch, or the kind of a watcher */
     int64_t ttl_ms;

@@ -1,9 +1,9 @@
-/* connections.c - the life of a client's connection, and the accounts of its output.
+/* connections.c - the life of a client's connection, and the accounting of its output.
  *
  *   open -> closed (the relay is still to be told) -> dying (its watches are freed) -> freed
  *
- * A connection is freed only at the end of a step, so whoever holds one checks `closed`. Its end
- * ends no session. */
+ * A connection is freed only at the end of a step, so code that has a pointer to one checks
+ * `closed`. Closing a connection does not end its session. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,7 +69,7 @@ void zk_connection_wake(struct service *sv, struct zk_connection *c)
 
 static void recount(struct service *sv, struct zk_connection *c)
 {
-    size_t more = c->out.length - c->counted_bytes; /* it wraps if there is less */
+    size_t more = c->out.length - c->counted_bytes; /* wraps around if the output shrank */
 
     c->relay->unsent_bytes += more;
     sv->zookeeper->held_bytes += more;
@@ -116,7 +116,7 @@ void zk_connection_sent(struct service *sv, struct zk_connection *c, size_t byte
     list_remove(&c->unsent);
     if (c->out.length > 0) {
         memmove(c->out.data, c->out.data + bytes, c->out.length);
-        list_as_unsent(sv, c); /* behind the others */
+        list_as_unsent(sv, c); /* at the end of the list */
     } else if (c->out.capacity > OUT_KEPT_BYTES) {
         buffer_release(&c->out);
     }

@@ -33,7 +33,8 @@ bool zookeeper_import_is_large(const Coord__V1__ZooKeeperImport *import)
     return false;
 }
 
-/* Below the level, a large import is refused by name afterwards. */
+/* A large import is stamped even below the level, so that the level check then refuses it with the
+ * real cause. */
 void zookeeper_stamp(const struct service *sv, Coord__V1__Command *command)
 {
     if (command->op_case == COORD__V1__COMMAND__OP_DELETE

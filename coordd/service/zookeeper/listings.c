@@ -1,8 +1,9 @@
 /* listings.c - the names of a node's children, at once or over many rounds.
  *
  * A long listing shows the children at its zxid, while writes go on. It walks them by name, and
- * skips those that were created later. A child that is deleted before its turn is kept from the
- * event. What the access lists hide stays the same, or the relay's stream ends (results.c). */
+ * skips those that were created later. If a child is deleted before its turn, its name is taken
+ * from the deletion's event. If a change of access lists affects what is hidden, the relay's stream
+ * ends (results.c). */
 #include <stdlib.h>
 
 #include "coordd/service/zookeeper/inner.h"
@@ -26,7 +27,8 @@ static int by_path(const void *key, const struct avl_node *node)
     return order != 0 ? order : (k->serial > l->serial) - (k->serial < l->serial);
 }
 
-/* Only a list of its own hides a child of a readable node. */
+/* True if any access list lies below `path`. A child of a readable node can be hidden only by its
+ * own list. */
 static bool may_hide(const struct service *sv, struct slice path)
 {
     const struct acl *next = acl_above(sv->state, path);
@@ -97,7 +99,7 @@ static bool walk(struct service *sv, struct zk_listing *l, size_t end)
 
     child = z == NULL ? NULL : zk_child_above(z, buffer_slice(&l->last_name));
     do {
-        if (child == NULL) /* its state was replaced without events */
+        if (child == NULL) /* the state was replaced without events */
             return false;
         if (zk_stat_of(child).czxid <= l->zxid && (!hides || !is_hidden(sv, l->c, child))) {
             zk_put_bytes(&l->c->out, zk_name_of(child));

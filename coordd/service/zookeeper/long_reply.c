@@ -1,7 +1,7 @@
-/* long_reply.c - a reply that leaves in pieces, as fast as its client reads.
+/* long_reply.c - a reply that is sent in pieces, as fast as its client reads.
  *
- * It is a text with gaps, which listings fill. Meanwhile the connection's requests wait, and its
- * events gather behind the reply. So a slow reader holds back nothing of its relay's stream. */
+ * The reply is a text with gaps, which listings fill. Meanwhile the connection's requests wait, and
+ * its events are queued after the reply. So a slow reader does not hold up its relay's stream. */
 #include <stdlib.h>
 
 #include "coordd/service/zookeeper/inner.h"
@@ -9,13 +9,13 @@
 
 enum {
     PIECE_BYTES = 256 * 1024,
-    WINDOW_BYTES = 2 * 1024 * 1024, /* with so much uncredited, the next piece waits */
+    WINDOW_BYTES = 2 * 1024 * 1024, /* the next piece waits while this much output is uncredited */
 };
 
 struct zk_long_reply {
     struct buffer text, later;
-    size_t at;            /* in `text` */
-    struct list listings; /* that are not finished, in their order */
+    size_t at;            /* the next offset in `text` to send */
+    struct list listings; /* the unfinished listings, in order */
     size_t held_bytes;
 };
 

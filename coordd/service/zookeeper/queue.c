@@ -1,12 +1,12 @@
 /* queue.c - the order of a connection's requests.
  *
- * They take effect and are answered in the order in which they came, errors and pings included.
- * None is refused for load: it waits at the head of its queue.
+ * Requests take effect and are answered in the order in which they came, errors and pings included.
+ * Under load, a request is not refused, but waits at the head of its queue.
  *
  * A read at the head is served from the state. Writes are ordered as soon as they come, so that
  * they share a batch. A write may be ordered before a small read ahead of it is answered: that read
- * is then served from the state which the write finds (results.c). Behind any other request it
- * waits. */
+ * is then served from the state which the write finds (results.c). A write waits for any other kind
+ * of request ahead of it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,7 @@
 
 enum { RATE_RETRY_MS = 10 };
 
-/* ---- requests come and go ---- */
+/* ---- adding and removing requests ---- */
 
 static struct zk_request *add(struct service *sv, struct zk_connection *c,
                               enum zk_request_kind kind, size_t length, size_t frame_bytes)
@@ -49,7 +49,7 @@ static struct zk_request *add(struct service *sv, struct zk_connection *c,
     return r;
 }
 
-/* For `coordctl top`. A multi counts for the path of its first part. */
+/* Samples the request for `coordctl top`. A multi counts for the path of its first part. */
 static void sample(struct service *sv, const struct zk_connection *c, const struct zk_request *r)
 {
     struct reader body = reader_of(zk_body(r));
@@ -157,17 +157,18 @@ void zk_queue_clear(struct service *sv, struct zk_connection *c)
         free_request(sv, c, r);
 }
 
-/* ---- going on ---- */
+/* ---- advancing the queue ---- */
 
-/* Why a connection does not go on. */
+/* Whether a connection's queue can advance, or what it waits for. */
 enum halt {
     GOES_ON,
     HALT_QUIET, /* a request, a result or credit wakes it */
-    HALT_WAITS, /* for something that all share: zookeeper.c looks again */
+    HALT_WAITS, /* for a shared condition, which zookeeper.c checks again */
     HALT_TURN,  /* the other connections come first */
 };
 
-/* A principal above its rate keeps its sessions. */
+/* True for pings, closes and reattachments, so that a principal above its rate keeps its
+ * sessions. */
 static bool is_free_of_rate(const struct zk_request *r)
 {
     struct zk_handshake asked;
@@ -177,7 +178,8 @@ static bool is_free_of_rate(const struct zk_request *r)
     return r->opcode == ZK_OP_PING || r->opcode == ZK_OP_CLOSE_SESSION;
 }
 
-/* All clients of a relay share its principal's rate, so they get one request each in turn. */
+/* Charges the request to the principal's rate. All clients of a relay share that rate, so they get
+ * one request each in turn. */
 static enum halt meter(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
     char why[80];
@@ -262,7 +264,7 @@ static enum halt pass(struct service *sv, struct zk_connection *c, struct zk_req
     budget_spend(&sv->budget, WORK_ITEM);
     if (bytes == 0 || c->passed_bytes + bytes > ZK_PASSED_BYTES_MAX ||
         zk->passed_bytes + bytes > ZK_ALL_PASSED_BYTES_MAX)
-        return HALT_QUIET; /* it goes on when this request is answered */
+        return HALT_QUIET; /* continues once this request is answered */
     c->examined = r;
     r->passed_bytes = bytes;
     c->passed_bytes += bytes;

@@ -8,27 +8,29 @@
 #include "libcoord/base/check.h"
 
 enum {
-    READ_WORK_MAX = 5 * WORK_TURN, /* a read cannot stop for a round; beyond it SYSTEMERROR */
-    PATH_BYTES_PER_WORK = 16,      /* to check a path */
-    PATH_WEIGHT_PER_WORK = 16,     /* to find its access lists */
+    /* A read cannot pause, so one that needs more work gets SYSTEMERROR. */
+    READ_WORK_MAX = 5 * WORK_TURN,
+    PATH_BYTES_PER_WORK = 16,  /* the cost of checking a path */
+    PATH_WEIGHT_PER_WORK = 16, /* the cost of finding its access lists */
 };
 
-/* One read on its way. */
+/* The state of one read while its reply is built. */
 struct reading {
     struct service *sv;
     struct zk_connection *c;
     struct buffer *out;
-    size_t begin;         /* of the reply in `out` */
-    struct list listings; /* that fill its gaps later, ... */
-    size_t listed_bytes;  /* ... with so much */
+    size_t begin;         /* the reply's offset in `out` */
+    struct list listings; /* the listings that fill the reply's gaps later */
+    size_t listed_bytes;  /* their total size */
     uint64_t work_before;
     uint8_t watch;
     char room[ZK_PATH_BYTES];
-    struct slice path; /* the cell's; empty if no node can have it */
+    struct slice path; /* the node's path in the cell; empty if no node can have it */
     const struct znode *z;
 };
 
-/* A read that a write has passed is built in the middle of an entry. */
+/* True if the reply may be sent in pieces. That of an overtaken read may not, because it is built
+ * while an entry is applied. */
 static bool may_be_long(const struct reading *r)
 {
     return r->out == &r->c->out;
@@ -76,7 +78,8 @@ static bool has_perms(const struct reading *r, uint32_t perms)
     return zk_acl_allows(acl, r->c->who, perms);
 }
 
-/* `perms` 0: none is needed. */
+/* Finds the node, and checks the access lists and `perms`. With `perms` 0, the node's ZooKeeper ACL
+ * is not checked. */
 static enum zk_error find(struct reading *r, struct slice path, uint32_t perms)
 {
     r->path = slice_of(NULL, 0);
@@ -99,7 +102,8 @@ static void put_stat(const struct reading *r)
     zk_put_stat(r->out, &stat);
 }
 
-/* Returns `e`, unless the watch that is asked for has no room. */
+/* Notes the watch that the read asks for, and returns `e`. Returns ZK_SYSTEM_ERROR if a limit
+ * forbids that watch. */
 static enum zk_error promise_watch(struct reading *r, const struct zk_op *op, uint8_t kind,
                                    enum zk_error e)
 {
@@ -139,7 +143,8 @@ static enum zk_error get_data(struct reading *r, const struct zk_op *op)
     return promise_watch(r, op, ZK_WATCH_DATA, e);
 }
 
-/* The next access list below the path that is read. NULL: the first. */
+/* Returns the access list after `list` that lies strictly below the read's path. With NULL it
+ * returns the first. */
 static const struct acl *next_list_below(const struct reading *r, const struct acl *list)
 {
     do
@@ -202,8 +207,9 @@ static enum zk_error get_acl(struct reading *r, const struct zk_op *op)
     return ZK_OK;
 }
 
-/* Up to the next list, all nodes below a list are hidden or none. So each list corrects the count
- * of its subtree where it differs from the list above it. */
+/* Counts the descendants that the principal may read. A list hides either all or none of the nodes
+ * below it, down to the next list. So each list whose verdict differs from that of its parent adds
+ * or subtracts its subtree. */
 static enum zk_error count_descendants(struct reading *r, const struct zk_op *op)
 {
     enum zk_error e = find(r, op->path, ZK_READ);
@@ -337,7 +343,8 @@ static enum zk_error dispatch(struct reading *r, const struct zk_request *q)
     }
 }
 
-/* The bounds on output count its length, so a discarded reply must not leave its memory behind. */
+/* Discards the output from `begin` on, and shrinks the buffer. The limits on output count only its
+ * length, so a discarded reply must not leave its memory allocated. */
 static void discard_from(struct buffer *out, size_t begin)
 {
     enum { HARMLESS_BYTES = 1024 };
@@ -353,7 +360,7 @@ size_t zk_read_into(struct service *sv, struct zk_connection *c, struct zk_reque
                     struct buffer *out)
 {
     uint64_t zxid = state_revision(sv->state);
-    struct reading r; /* `room` is too large to be cleared for each read */
+    struct reading r; /* not zeroed, because `room` is large */
     enum zk_error e;
     size_t built_bytes;
 
@@ -426,7 +433,8 @@ size_t zk_read_estimate(const struct service *sv, const struct zk_connection *c,
     struct zk_stat stat = {0};
     const struct znode *z = NULL;
 
-    /* A passed read counts for the quota only when it is delivered, after the next was judged. */
+    /* No write may overtake a read that sets a watch under a quota. The watch would count only on
+     * delivery, after the next read was already checked. */
     if (zk_watches_have_quota(sv, c) && asks_for_watch(q))
         return 0;
     if (q->refusal != ZK_OK || q->opcode == ZK_OP_PING || q->opcode == ZK_OP_EXISTS)
@@ -455,7 +463,8 @@ static bool is_served(int32_t opcode)
            (opcode >= ZK_OP_GET_EPHEMERALS && opcode <= ZK_OP_WHO_AM_I);
 }
 
-/* A relay passes no `auth` as a frame. */
+/* Refuses an unknown opcode, and closes the connection. A relay handles `auth` itself, and never
+ * passes it on as a frame. */
 static void refuse(struct service *sv, struct zk_connection *c, const struct zk_request *q)
 {
     bool authenticates = q->opcode == ZK_OP_AUTH || q->opcode == ZK_OP_SASL;

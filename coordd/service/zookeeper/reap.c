@@ -1,7 +1,7 @@
 /* reap.c - the leader proposes to delete the containers and TTL nodes that are due. */
 #include "coordd/service/zookeeper/inner.h"
 
-enum { REAP_EVERY_MS = 60 * 1000 }; /* ZooKeeper's default */
+enum { REAP_EVERY_MS = 60 * 1000 }; /* ZooKeeper's default interval */
 
 static bool propose(struct service *sv, const struct znode *z)
 {
@@ -24,7 +24,7 @@ static void rest(struct service *sv, struct zookeeper *zk)
     zk->reap_at_ns = sv->now_ns + ms_to_ns(REAP_EVERY_MS);
 }
 
-/* What finds the queue full is left for the next time. */
+/* If the queue is full, the remaining nodes wait for the next pass. */
 void zk_reap(struct service *sv)
 {
     struct zookeeper *zk = sv->zookeeper;

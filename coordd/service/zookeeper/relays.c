@@ -28,7 +28,7 @@ enum {
     DOWN_TIMEOUT_MS = 8,
 };
 
-enum { ITEM_BYTES = 256 * 1024 }; /* an item ends behind the frame that reaches this */
+enum { ITEM_BYTES = 256 * 1024 }; /* an item ends with the frame that reaches this size */
 
 static void put_message(struct client_stream *s, uint32_t field, const ProtobufCMessage *m)
 {
@@ -107,7 +107,8 @@ bool zk_share_allows(const struct service *sv, const struct zk_relay *relay, uin
     return share_allows(own, free_after) || !quota_has_share(sv->state, relay->stream->principal);
 }
 
-/* A principal that may read no part of the tree does not learn whether there is one. */
+/* Refuses the stream if its principal may read no part of the tree. It then does not learn whether
+ * the tree exists. */
 static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
 {
     struct client_stream *s = relay->stream;
@@ -124,7 +125,8 @@ static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
     return true;
 }
 
-/* Most streams are like the one before them. */
+/* Returns acl_hash_readable for the relay. It reuses the previous relay's result if that has the
+ * same principal and tree, which is usual. */
 static uint64_t view_of(const struct service *sv, const struct zk_relay *relay)
 {
     if (relay->place.previous != &sv->zookeeper->relays) {
@@ -145,7 +147,7 @@ bool zk_relay_keeps_view(const struct service *sv, struct zk_relay *relay)
     return true;
 }
 
-/* False: the stream has ended. */
+/* Tells the relay whether its tree is served. Returns false if the stream has ended. */
 static bool begin(struct service *sv, struct zk_relay *relay)
 {
     struct client_stream *s = relay->stream;
@@ -209,7 +211,7 @@ void zk_relay_serve(struct service *sv, struct zk_relay *relay)
 
 /* ---- items in ---- */
 
-/* NULL, or why the stream ends. */
+/* Opens a connection. Returns NULL, or the reason why the stream must end. */
 static const char *open_connection(struct service *sv, struct zk_relay *relay,
                                    const Coord__V1__ZooKeeperUp *item)
 {
@@ -246,7 +248,7 @@ static void take_item(struct service *sv, struct zk_connection *c,
         zk_queue_frames(sv, c, slice_of(item->frames.data, item->frames.len));
     if (item->auth != NULL && c->closed == NULL)
         zk_queue_auth(sv, c, item->auth);
-    /* Every request counts, because a busy client sends no pings. */
+    /* Every request renews the session, because a busy client sends no pings. */
     if ((item->frames.len > 0 || item->auth != NULL) && c->session != 0 && c->closed == NULL &&
         !zk_session_renew(sv, c))
         zk_connection_close(sv, c, "the session is ending");
@@ -346,7 +348,8 @@ static void put_item(struct service *sv, struct client_stream *s, struct zk_conn
         zk_connection_drop(sv, c);
 }
 
-/* An event, too, tells a client that its session lives. But only requests keep it alive. */
+/* True if the connection's output may be sent, which tells the client that its session is alive.
+ * Answers renew the session, but events do not. */
 static bool may_hear(struct service *sv, const struct zk_connection *c)
 {
     const struct lease *l;
@@ -376,7 +379,7 @@ void zk_relay_flush(struct service *sv, struct zk_relay *relay)
         streams_touch(sv, s);
     if (first == NULL)
         list_remove(&relay->dirty);
-    else if (!s->lagging) /* else STREAM_DRAINED brings the next step */
+    else if (!s->lagging) /* otherwise STREAM_DRAINED causes a step */
         sv->budget.unfinished = true;
     if (made_wait && relay->unsent_bytes < ZK_UNSENT_BYTES_WAIT)
         sv->zookeeper->look = sv->budget.unfinished = true;

@@ -1,14 +1,14 @@
-/* results.c - what an entry did goes to the connections, in the order in which it happened.
+/* results.c - sends an entry's events and replies to the connections, in the order of its changes.
  *
  * Events and replies are merged: an event precedes any reply that shows its change, and follows the
- * reply that set its watch. A read that a write has passed (queue.c) is served while the entry is
- * applied, just before that write. Its reply leaves, and its watch is set, at that place of the
+ * reply that set its watch. A read that a write has overtaken (queue.c) is served while the entry
+ * is applied, just before that write. Its reply leaves, and its watch is set, at that place of the
  * merge. It needs no lease, because a quorum accepted the write after the read had arrived. */
 #include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/path.h"
 
-/* NULL if the write's connection is gone. */
+/* Returns the connection that sent this write, or NULL if it is gone. */
 static struct zk_connection *writer_of(const struct service *sv, uint64_t session, uint64_t number)
 {
     struct zk_connection *c = zk_connection_of_session(sv, session);
@@ -76,8 +76,9 @@ static void answer_write(struct service *sv, struct zk_connection *c,
         zk_connection_wake(sv, c);
 }
 
-/* When nodes appear or vanish without events, clients must reconnect and restore their watches.
- * Rights to write need no such step, because each write is judged by itself. */
+/* Ends the streams of the relays that the event concerns. When nodes appear or vanish without
+ * events, clients must reconnect and restore their watches. A change of the rights to write needs
+ * no such step, because each write is checked by itself. */
 static bool end_relays(struct service *sv, const struct state_event *event, const char *why)
 {
     struct slice path = event->path;
@@ -120,7 +121,8 @@ static bool tell_events_until(struct service *sv, uint32_t end)
     return true;
 }
 
-/* It may be called again for the same result. */
+/* Delivers a write's events and its reply. Returns false if the budget ran out; it is then called
+ * again for the same result. */
 static bool deliver_result(struct service *sv, const struct zk_result *result, bool in_contact)
 {
     struct zk_connection *c;

@@ -37,12 +37,13 @@ void zookeeper_session_lost(struct service *sv, uint64_t session)
 
 /* ---- the handshake ---- */
 
-/* The writes that are ordered already stay so. What the old connection had queued goes with it. */
+/* Attaches the session to the connection, and answers the handshake. Writes of the old connection
+ * that are already ordered stay so, and its other requests are dropped. */
 static void establish(struct service *sv, struct zk_connection *c, const struct lease *l,
                       struct zk_handshake answer)
 {
     zk_connection_bind(sv, c, l->session);
-    if (!zk_session_renew(sv, c)) { /* now: a hand-over may begin before the answer leaves */
+    if (!zk_session_renew(sv, c)) { /* renew now, before a hand-over can begin */
         zk_connection_close(sv, c, "the session is ending");
         return;
     }
@@ -66,8 +67,8 @@ static void say_expired(struct service *sv, struct zk_connection *c, struct zk_h
     zk_connection_finish(sv, c, "no such session, or wrong password");
 }
 
-/* A client that hears of its expiry takes its ephemeral nodes for gone. So a session that is still
- * ending gets no answer, and its client asks again. */
+/* A client that is told of its expiry assumes that its ephemeral nodes are gone. So a session that
+ * is still ending gets no answer, and its client asks again. */
 static void attach(struct service *sv, struct zk_connection *c, struct zk_handshake asked)
 {
     const char *principal = c->relay->stream->principal;
@@ -85,7 +86,8 @@ static void attach(struct service *sv, struct zk_connection *c, struct zk_handsh
     }
 }
 
-/* Its client sends no ping until it is attached, so the attempt counts as one. */
+/* Renews the session for a handshake that has to wait. The client sends no ping until it is
+ * attached, so the handshake counts as one. */
 static void renew_unattached(struct service *sv, const struct zk_connection *c,
                              struct zk_handshake asked)
 {
@@ -147,13 +149,14 @@ static struct zk_connection *take_opening(struct zk_relay *relay)
     struct reader r = reader_of(buffer_slice(&relay->opening));
     uint64_t number = reader_u64(&r);
 
-    CHECK(!r.failed); /* no other command of this stream has an Answer */
+    CHECK(!r.failed); /* only an OpenSession gets an Answer on this stream */
     memmove(relay->opening.data, r.at, r.left);
     relay->opening.length = r.left;
     return zk_connection_find(relay, number);
 }
 
-/* It needs no lease: a quorum accepted the entry after the handshake had arrived. */
+/* Answers the handshake of a new session. That needs no lease, because a quorum accepted the entry
+ * after the handshake had arrived. */
 static void opened(struct service *sv, struct zk_connection *c, const Coord__V1__Answer *answer)
 {
     const Coord__V1__SessionOpened *session = answer->opened;
@@ -180,7 +183,7 @@ void zookeeper_session_opened(struct service *sv, struct client_stream *s, struc
     Coord__V1__Answer *unpacked;
 
     if (c == NULL || c->closed != NULL)
-        return; /* the session expires */
+        return; /* the new session will expire */
     unpacked = coord__v1__answer__unpack(NULL, answer.length, answer.data);
     CHECK(unpacked != NULL);
     opened(sv, c, unpacked);
@@ -229,14 +232,14 @@ void zk_identities_release(struct zk_connection *c)
     free(c->who.list);
 }
 
-/* The reply has zxid 0. A client sends this before it restores its watches, and a higher zxid would
- * hide from its next setWatches what happened until now. */
+/* The reply has zxid 0. A client authenticates before it restores its watches, and a higher zxid
+ * would make its next setWatches miss the changes until now. */
 void zk_answer_auth(struct service *sv, struct zk_connection *c, const struct zk_request *r)
 {
     Coord__V1__ZooKeeperAuth *m = coord__v1__zoo_keeper_auth__unpack(NULL, r->length, r->body);
     const char *why = "authentication failed";
 
-    CHECK(m != NULL); /* it was packed here */
+    CHECK(m != NULL); /* this server packed it */
     const Coord__V1__ZooKeeperSasl *sasl = m->sasl;
     enum zk_error e = m->failed ? ZK_AUTH_FAILED : ZK_OK;
     if (sasl != NULL && !zk_has_large_level(sv))

@@ -16,7 +16,8 @@ static enum zk_error add(struct service *sv, struct zk_connection *c, struct sli
     return ZK_OK;
 }
 
-/* 0: the number is unknown. */
+/* Returns the kinds of watches that the operation's number selects, or 0 if the number is
+ * unknown. */
 static uint8_t kinds_asked(const struct zk_op *op)
 {
     static const uint8_t of_mode[] = {ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE};
@@ -73,8 +74,8 @@ static bool is_whole(const struct zk_request *r)
     return !body.failed;
 }
 
-/* The event that the watch has missed since `zxid`, or 0. The node itself tells, without history.
- */
+/* Returns the event that the watch has missed since `zxid`, or 0. The node's Stat shows that, so no
+ * history is needed. */
 static int missed(enum list_kind list, const struct znode *z, int64_t zxid)
 {
     if (list >= OF_PERSISTENT)
@@ -88,7 +89,8 @@ static int missed(enum list_kind list, const struct znode *z, int64_t zxid)
     return (int64_t)zk_stat_of(z).pzxid > zxid ? ZK_CHILDREN_CHANGED : 0;
 }
 
-/* Clients ignore an error in the reply, so a watch without room closes the connection. */
+/* Restores one watch, or sends its missed event. If a limit forbids the watch, it closes the
+ * connection, because clients ignore an error in the reply. */
 static void restore(struct service *sv, struct zk_connection *c, enum list_kind list,
                     struct slice asked, int64_t zxid)
 {
@@ -106,7 +108,7 @@ static void restore(struct service *sv, struct zk_connection *c, enum list_kind 
     if (zk_path_join(c->relay->root, asked, room, &path) != ERR_OK)
         return;
     z = zk_find(sv->state, path);
-    if ((event = missed(list, z, zxid)) != 0) /* it needs no right, like the Stat that tells it */
+    if ((event = missed(list, z, zxid)) != 0) /* needs no right, as a Stat needs none */
         zk_send_event(sv, c, (enum zk_event_type)event, path, NULL);
     else if ((limit = zk_watch_limit(sv, c, path, true)) != NULL)
         zk_connection_close(sv, c, limit);
@@ -122,8 +124,8 @@ static void answer(struct service *sv, struct zk_connection *c, int32_t xid, enu
     zk_queue_answered(sv, c);
 }
 
-/* One path, or the start of one vector, for each call. The queue asks for the budget and for credit
- * in between. */
+/* Each call handles one path, or the start of one vector. Between the calls, the queue checks the
+ * budget and the credit. */
 void zk_restore_watches(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
     struct reader body = reader_of(zk_body(r));

@@ -1,8 +1,8 @@
 /* watches.c - which connection watches which path, and the events that it gets.
  *
  * Watches belong to a connection, and end with it. A connection gets one event for a path and a
- * change, however many of its watches match. While an entry is delivered, only that changes the
- * table. */
+ * change, however many of its watches match. While an entry is delivered, only that delivery
+ * changes the table. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,10 +18,10 @@ struct zk_name {
     uint8_t path[];
 };
 
-/* All that one connection has on one path. */
+/* All the watches of one connection on one path. */
 struct zk_watch {
-    struct avl_node by_path; /* in its connection */
-    struct list place;       /* in its name */
+    struct avl_node by_path; /* in zk_connection.watches */
+    struct list place;       /* in zk_name.watches */
     struct zk_name *name;
     struct zk_connection *connection;
     uint8_t kinds;
@@ -91,15 +91,16 @@ static bool is_at_quota(const struct service *sv, const struct zk_connection *c)
     return watches >= quota_of(sv, c);
 }
 
-/* After a change of leader, what others have restored must not shrink the share of those who come
- * back later. So a restored watch is judged as if its principal were alone. */
+/* True if another watch fits into the principal's share. After a change of leader, the watches that
+ * others have restored must not shrink the share of those who reconnect later. So with `as_alone`,
+ * a restored watch is judged as if its principal were alone. */
 static bool is_within_share(const struct service *sv, const struct zk_relay *relay,
                             struct slice path, bool as_alone)
 {
     const struct zookeeper *zk = sv->zookeeper;
     uint64_t own = relay->used[ZK_USES_WATCHES], own_bytes = relay->used[ZK_USES_WATCHES_BYTES];
 
-    if (own_bytes > zk->watches_bytes) /* the total counts a path once */
+    if (own_bytes > zk->watches_bytes) /* the total counts each path only once */
         own_bytes = zk->watches_bytes;
     int64_t taken = (int64_t)((as_alone ? own : zk->watches_count) + 1);
     int64_t taken_bytes = (int64_t)((as_alone ? own_bytes : zk->watches_bytes) + path.length);
@@ -157,7 +158,7 @@ static void free_watch(struct service *sv, struct zk_watch *w)
     free(w);
 }
 
-/* A watch without kinds is freed. */
+/* Sets the watch's kinds, and frees the watch if none is left. */
 static void set_kinds(struct service *sv, struct zk_watch *w, uint8_t kinds)
 {
     sv->zookeeper->recursive_count -= (w->kinds & ZK_WATCH_RECURSIVE) != 0;
@@ -225,7 +226,7 @@ struct notice {
     enum zk_event_type type;
     struct slice path;
     const struct zk_acl *acl;
-    uint8_t kinds; /* of the watches on that very path that get it */
+    uint8_t kinds; /* the kinds of watches on exactly that path that get it */
 };
 
 static void visit(struct service *sv, struct zk_watch *w, const struct notice *n, uint8_t kinds)
@@ -257,7 +258,8 @@ static void begin_name(struct service *sv, struct slice path)
     d->watch = name == NULL ? NULL : watch_at(name, name->watches.next);
 }
 
-/* To the watches on the path, and then to the recursive ones above it. */
+/* Sends the event to the watches on its path, and then to the recursive watches above it. Returns
+ * false if the budget ran out. */
 static bool notify_watches(struct service *sv, const struct notice *n)
 {
     struct zookeeper *zk = sv->zookeeper;

@@ -1,7 +1,7 @@
 /* writes.c - from a write's frame to a command, and from its result to the reply.
  *
- * What is wrong with a part whatever the state becomes a part that fails. So the error of a multi
- * is that of its first bad part, as in ZooKeeper. */
+ * A part that is invalid in any state is replaced with a part that fails when it is applied. So the
+ * error of a multi is that of its first bad part, as in ZooKeeper. */
 #include <string.h>
 
 #include "coordd/service/zookeeper/inner.h"
@@ -13,9 +13,10 @@ enum {
     MODE_CONTAINER = 4,
     MODE_TTL = 5,
     MODE_TTL_SEQUENTIAL = 6,
-    /* Of all ACLs of a request, after `auth` is replaced; beyond it SYSTEMERROR. */
+    /* The limit on all ACLs of a request, after `auth` is replaced. A larger request gets
+     * SYSTEMERROR. */
     ACLS_BYTES_MAX = 1024 * 1024,
-    ACL_ENTRY_BYTES = 12, /* besides the scheme and the id */
+    ACL_ENTRY_BYTES = 12, /* an entry's size without its scheme and id */
     /* A multi is applied in one step. With more parts than `zkCli deleteall` sends, the weight of
      * their paths is limited; beyond it SYSTEMERROR. */
     MULTI_PARTS_FREE = 1000,
@@ -26,12 +27,12 @@ enum {
 typedef Coord__V1__ZooKeeperPart part_message;
 typedef Coord__V1__ZooKeeperAcl acl_message;
 
-/* A command in the making. It borrows from the request, the connection and the arena. */
+/* A command that is being built. It borrows from the request, the connection and the arena. */
 struct building {
     struct service *sv;
     const struct zk_connection *c;
     size_t acls_bytes;
-    bool adds; /* it may make the state larger */
+    bool adds; /* the command may make the state larger */
 };
 
 static bool is_create(int32_t opcode)
@@ -90,7 +91,8 @@ static bool add_entry(struct building *b, part_message *part, struct zk_acl_entr
     return true;
 }
 
-/* The scheme `auth` stands for all that the connection has proved to be. */
+/* Replaces an entry of the scheme `auth` with one entry for each identity that the connection has
+ * authenticated. */
 static bool add_own_entries(struct building *b, part_message *part, uint32_t perms,
                             size_t *text_bytes)
 {
@@ -133,7 +135,7 @@ static enum zk_error build_acl(struct building *b, part_message *part, const str
 
         if (!slice_equal(e.scheme, slice_of_string("auth"))) {
             valid = add_entry(b, part, e, &text_bytes);
-        } else if (!is_among(e.perms, own, own_count)) { /* a repeat would add only work */
+        } else if (!is_among(e.perms, own, own_count)) { /* skip a repeated entry */
             own[own_count++] = e.perms;
             valid = add_own_entries(b, part, e.perms, &text_bytes);
         }
@@ -237,7 +239,7 @@ static part_message *build_part(struct building *b, const struct zk_op *op)
     return make_failing(part, e);
 }
 
-/* Nothing behind a part that fails is reached, so that is left out. */
+/* Parts after a failing part are left out, because they would never be reached. */
 static bool build_multi(struct building *b, Coord__V1__ZooKeeperWrite *w, struct reader body)
 {
     struct reader ahead = body;
@@ -339,7 +341,7 @@ static void put_result(struct buffer *out, int32_t opcode, const struct zk_part_
         zk_put_stat(out, &result->stat);
 }
 
-/* The header of a multi that failed says OK. */
+/* The reply's header says OK even if the multi has failed. The errors are in its parts. */
 static void put_results(struct buffer *out, struct reader body, const struct zk_result *result)
 {
     struct zk_op op;
@@ -351,7 +353,7 @@ static void put_results(struct buffer *out, struct reader body, const struct zk_
                                                           : ZK_NOT_REACHED);
             continue;
         }
-        if (is_create(op.opcode)) /* the mode decides whether there is a Stat, not the opcode */
+        if (is_create(op.opcode)) /* the mode, not the opcode, decides on a Stat */
             op.opcode = op.number < MODE_CONTAINER ? ZK_OP_CREATE : ZK_OP_CREATE2;
         zk_put_part(out, op.opcode);
         put_result(out, op.opcode, &result->parts[i]);

@@ -1,4 +1,4 @@
-/* zookeeper.c - who is served in a step. See zookeeper.h. */
+/* zookeeper.c - decides which relays and connections are served in a step. See zookeeper.h. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -48,7 +48,7 @@ void zk_warn(struct service *sv, const struct zk_connection *c, const char *limi
     effects_note(sv->out, NOTE_WARNING, c->session, text);
 }
 
-/* Any reply tells a client that its session is safe, so none leaves without this. */
+/* Any reply tells a client that its session is safe, so every reply needs this check. */
 bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a_hurry)
 {
     struct zookeeper *zk = sv->zookeeper;
@@ -71,7 +71,8 @@ bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a
     return false;
 }
 
-/* Many may wait, and each message of any client is a step. */
+/* Wakes the waiting relays and connections only if a condition has changed. Many may wait, and each
+ * message of any client causes a step. */
 static void wake_if_worth_it(struct service *sv, struct zookeeper *zk)
 {
     bool lease_valid = status_lease_valid(sv);
@@ -88,7 +89,8 @@ static void wake_if_worth_it(struct service *sv, struct zookeeper *zk)
     list_append_all(&zk->ready, &zk->waiting);
 }
 
-/* While an entry is delivered, the state is ahead of the events that clients have. */
+/* Nothing is served while an entry is delivered, because the state is then ahead of the events that
+ * clients have got. */
 void zookeeper_serve(struct service *sv)
 {
     struct zookeeper *zk;
@@ -122,7 +124,7 @@ void zookeeper_flush(struct service *sv)
         next = at->next;
         zk_relay_flush(sv, container_of(at, struct zk_relay, dirty));
     }
-    if (list_empty(&zk->dying) || service_delivers(sv)) /* a delivery points to watches */
+    if (list_empty(&zk->dying) || service_delivers(sv)) /* a delivery has pointers to watches */
         return;
     budget_next_turn(&sv->budget);
     zk_connections_free_dying(sv);
