@@ -217,7 +217,8 @@ static void start(struct bft *b)
     bft_send_durable_votes(b);
 }
 
-/* What is sent again carries the NEWVIEW, and the bodies of blocks behind `high`. */
+/* Returns when to resend. The wait grows with the size of what is resent: the NEWVIEW, and the
+ * bodies of the blocks after `high`. */
 static int64_t resend_at(const struct bft *b)
 {
     size_t bytes = b->new_view == NULL ? 0 : b->new_view->length;

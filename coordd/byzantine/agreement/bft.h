@@ -14,28 +14,33 @@
 enum {
     BFT_ALIVE_MS = 50,
     BFT_PATIENCE_MS =
-        5, /* a COMMIT waits so long for the fifth vote, if the last one was in time */
-    BFT_RESEND_MS = 100,     /* what is undecided so long is sent again */
-    BFT_FORWARD_MS = 50,     /* an input that waits so long goes to the leader */
-    BFT_REPEAT_MS_MAX = 800, /* the pause between two sendings of an input doubles up to this */
-    BFT_BYTES_PER_MS = 2048, /* what is large waits longer to be sent again, up to that bound */
-    BFT_TIMEOUT_MS = 350,    /* doubles with each view that decides nothing ... */
-    BFT_DOUBLINGS_MAX = 6,   /* ... at most so often */
-    BFT_TIMEOUT_TRIPS = 5,   /* it is at least so many round trips; an input needs two */
-    BFT_TRIP_MS_MAX = 1000,  /* a longer one counts as this */
-    /* An open view that times out sooner doubles the timeout for good, at most BFT_SLACK_MAX
-     * times. A view that lasts so long takes one such doubling back. */
+        5, /* how long a COMMIT waits for the fifth vote, if the last fifth vote came in time */
+    BFT_RESEND_MS = 100, /* messages about a block that stays undecided this long are sent again */
+    BFT_FORWARD_MS = 50, /* an input that has waited this long is forwarded to the leader */
+    BFT_REPEAT_MS_MAX = 800, /* the pause before an input is forwarded again doubles up to this */
+    /* A large message waits 1 ms longer per this many bytes before it is resent, up to
+     * BFT_REPEAT_MS_MAX. */
+    BFT_BYTES_PER_MS = 2048,
+    BFT_TIMEOUT_MS = 350,   /* a view's timeout; it doubles with each view that decides nothing */
+    BFT_DOUBLINGS_MAX = 6,  /* the timeout doubles at most this often */
+    BFT_TIMEOUT_TRIPS = 5,  /* the timeout is at least this many round trips; an input needs two */
+    BFT_TRIP_MS_MAX = 1000, /* a longer round trip counts as this */
+    /* If an open view times out sooner than this, the timeout also doubles for later views, at most
+     * BFT_SLACK_MAX times. A view that lasts this long undoes one such doubling. */
     BFT_CALM_MS = 10000,
     BFT_SLACK_MAX = 3,
-    BFT_VOTE_AHEAD_MS = 10000, /* nobody votes for a block that is further ahead of wall time */
-    BFT_TAIL_AHEAD_MS = 20000, /* ... or accepts a NEWVIEW with such a tail */
-    BFT_PEAK_MS = 10000, /* a view that opens so long after clocks were set back forgets that */
-    BFT_WINDOW = 16,     /* past so many undecided slots, only an opening block gets votes */
-    BFT_CHAIN_MAX = 128, /* past so many, no block does */
-    BFT_BLOCKS_MAX = 3 * BFT_CHAIN_MAX, /* undecided, on all branches; then it stops voting */
-    BFT_WAITING_MAX = 1024,             /* inputs; bft_await refuses more */
-    /* An input gives the leader BFT_FORWARD_MS more for each MiB that waits ahead of it, up to this
-     * bound. Only short inputs are ahead of a short one, and only long ones of a long one. */
+    /* A block whose time is further ahead of the wall time gets no vote. */
+    BFT_VOTE_AHEAD_MS = 10000,
+    BFT_TAIL_AHEAD_MS = 20000, /* a NEWVIEW with a tail that is further ahead is refused */
+    /* A view that opens this long after the clocks were set back forgets their peak. */
+    BFT_PEAK_MS = 10000,
+    BFT_WINDOW = 16,     /* beyond this many undecided slots, only an opening block gets votes */
+    BFT_CHAIN_MAX = 128, /* beyond this many undecided slots, no block gets votes */
+    /* The most undecided blocks on all branches; a member with no room stops voting. */
+    BFT_BLOCKS_MAX = 3 * BFT_CHAIN_MAX,
+    BFT_WAITING_MAX = 1024, /* the most waiting inputs; bft_await refuses more */
+    /* The leader gets BFT_FORWARD_MS more time for an input for each MiB that waits ahead of that
+     * input, up to this bound. Short and long inputs wait in separate lanes. */
     BFT_QUEUED_MS_MAX = 3200,
     BFT_SHORT_BYTES_MAX = 24 * 1024,
 };
@@ -55,16 +60,16 @@ struct bft_event {
     enum bft_event_kind kind;
     int64_t now_ns;   /* monotonic */
     int64_t wall_ms;  /* this member's own clock */
-    uint64_t time_ms; /* BFT_EVENT_PROPOSE: the block is no older than this */
-    bool abstains;    /* it casts no vote in this step */
+    uint64_t time_ms; /* BFT_EVENT_PROPOSE: the earliest time that the block may have */
+    bool abstains;    /* the member casts no vote in this step */
     uint32_t member;
     struct slice bytes;          /* borrowed for the step */
     const struct slice *entries; /* borrowed for the step; slots rising */
     uint32_t entries_count;
 };
 
-/* A write is a row of STORE effects that ends with STORE_RECORD. The host makes it durable as a
- * whole, and then sends BFT_EVENT_STORED. One write is under way at a time. */
+/* A write is a series of STORE effects that ends with STORE_RECORD. The host makes it durable as a
+ * whole, and then sends BFT_EVENT_STORED. Only one write is in progress at a time. */
 enum bft_effect_kind {
     BFT_EFFECT_SEND,           /* .members (a mask), .bytes */
     BFT_EFFECT_STORE_BLOCK,    /* .ref, .bytes: an undecided block */
@@ -74,7 +79,7 @@ enum bft_effect_kind {
                                   blocks for which bft_is_obsolete holds */
     BFT_EFFECT_APPLY,          /* .ref, .time_ms, .bytes (the body): decided and durable */
     BFT_EFFECT_READ,           /* .member wants the entries .first_slot to .last_slot */
-    BFT_EFFECT_FORWARDED,      /* .member, .bytes: an unchecked input that waits there */
+    BFT_EFFECT_FORWARDED,      /* .member, .bytes: an unchecked input that waits at that member */
 };
 
 struct bft_effect {
@@ -83,14 +88,14 @@ struct bft_effect {
     struct bft_ref ref;
     uint64_t time_ms, first_slot, last_slot;
     struct blob *bytes;      /* a reference that the list owns */
-    const struct blob *body; /* of STORE_ENTRY's block; borrowed until the next step */
+    const struct blob *body; /* the body of STORE_ENTRY's block; borrowed until the next step */
 };
 
-/* Starts as zeros. A step clears it first. */
+/* The effects of a step. Initialize it with zeros. Each step clears it first. */
 struct bft_effects {
     struct bft_effect *list; /* owned */
     size_t count, capacity;
-    int64_t wake_at_ns; /* send BFT_EVENT_TIME then, at the latest */
+    int64_t wake_at_ns; /* the latest time for the next BFT_EVENT_TIME */
 };
 
 void bft_effects_release(struct bft_effects *e);
@@ -100,7 +105,7 @@ static inline bool bft_is_obsolete(const struct bft_ref *block, const struct bft
     return block->slot <= decided->slot || block->view < decided->view;
 }
 
-/* What the host has stored for this key set; all empty at its start. */
+/* What the host has stored for this key set. All fields are empty when the key set is new. */
 struct bft_stored {
     struct slice record;
     const struct slice *items; /* undecided blocks and evidence, in any order */
@@ -109,30 +114,35 @@ struct bft_stored {
 
 struct bft;
 
-/* ERR_INVALID if `stored` is damaged, incomplete or of another key set; *ret_why is then a
- * constant. Such a member has forgotten its votes, and must not take part with this key. */
+/* Creates the member from its stored data. Returns ERR_INVALID, with a constant in *ret_why, if
+ * `stored` is damaged, incomplete or of another key set. Such a member has forgotten its votes, and
+ * must not take part with this key. */
 MUST_USE enum err bft_new(const struct bft_key_set *key_set, uint32_t self,
                           const struct bft_stored *stored, struct bft **ret, const char **ret_why);
 void bft_free(struct bft *b);
 
-/* Cannot fail. Malformed and forged messages are dropped. */
+/* Handles one event. A step cannot fail: malformed and forged messages are dropped. */
 void bft_step(struct bft *b, const struct bft_event *event, struct bft_effects *out);
 
-/* Between steps. The leader must get this input decided in time, or is suspected. Only pass inputs
- * that every honest leader would accept now. Takes a reference of its own. False at
- * BFT_WAITING_MAX, or if the input is longer than a body. */
+/* Starts a timer within which the leader must get this input decided, or be suspected. Call it
+ * between steps, and only for inputs that every honest leader would accept now. It takes its own
+ * reference to `input`. Returns false at BFT_WAITING_MAX, or if the input is longer than a body. */
 bool bft_await(struct bft *b, uint64_t key, struct blob *input, int64_t now_ns);
-/* Between steps. The input is applied, or needs no decision any more. */
+/* Stops waiting for an input that is applied or needs no decision any more. Call it between
+ * steps. */
 void bft_settle(struct bft *b, uint64_t key);
-/* Between steps. An excused input causes no suspicion, but its time runs on. */
+/* Marks a waiting input as excused, or not. An excused input causes no suspicion, but its timer
+ * keeps running. Call it between steps. */
 void bft_excuse(struct bft *b, uint64_t key, bool is_excused);
 
 /* ---- for a host that serves the log of a key set that has ended ---- */
 
-/* Which entries answer a FETCH, given f->after < decided. Returns whether it goes backwards. */
+/* Computes the range of log entries that answers a FETCH, given f->after < decided. Returns true if
+ * the range ends at the block that the FETCH names, which is a backward fetch. */
 bool bft_fetch_range(const struct bft_fetch *f, uint64_t decided, uint64_t *ret_first,
                      uint64_t *ret_last);
-/* The message for these entries, slots rising; or NULL. Resets `scratch`. */
+/* Returns the FETCHED message for these entries, whose slots rise, or NULL if none is usable.
+ * Resets `scratch`. */
 struct blob *bft_fetch_answer(const struct bft_key_set *t, struct arena *scratch,
                               const struct slice *entries, uint32_t count, bool backwards);
 
@@ -142,24 +152,29 @@ struct bft_status {
     uint64_t view;
     enum bft_suspicion suspicion;
     bool may_propose;
-    struct bft_ref high, decided; /* perhaps not durable yet */
-    uint64_t logged;              /* the last slot that is decided and durable */
-    uint32_t ahead;               /* a mask: these members say that they have decided more */
-    uint32_t convicted;           /* a mask: there is evidence against these members */
+    /* The highest certified and decided blocks; perhaps not durable yet. */
+    struct bft_ref high, decided;
+    uint64_t logged;    /* the last slot that is decided and durable */
+    uint32_t ahead;     /* a mask: these members say that they have decided more */
+    uint32_t convicted; /* a mask: there is evidence against these members */
 };
 
 struct bft_status bft_status(const struct bft *b);
-/* A mask: this member, and those whose last ALIVE arrived at that time or later. */
+/* Returns a mask of this member and the peers whose last ALIVE arrived at `since_ns` or later. */
 uint32_t bft_heard_since(const struct bft *b, int64_t since_ns);
-/* The slot that a peer's last ALIVE called decided. */
+/* Returns the decided slot that the peer reported in its last ALIVE. */
 uint64_t bft_decided_at(const struct bft *b, uint32_t peer);
-/* At the last step: the member's own clock, unless three clocks prove it wrong. */
+/* Returns the wall time of the last step. That is the member's own clock, unless three clocks prove
+ * it wrong. */
 uint64_t bft_wall_ms(const struct bft *b);
-/* A time that three clocks have reached. The own clock stands in for that of a silent member. */
+/* Returns a wall time that three clocks have reached. The member's own clock stands in for that of
+ * a silent peer. */
 uint64_t bft_passed_ms(const struct bft *b);
-/* What a round trip to a quorum has lately taken, or a pause of this member if that was longer. */
+/* Returns the recent round trip to a quorum, or this member's longest recent pause if that is
+ * longer. */
 int64_t bft_trip_ms(const struct bft *b);
-/* An encoded BFT_MESSAGE_EVIDENCE, borrowed until bft_free; or NULL. */
+/* Returns the encoded BFT_MESSAGE_EVIDENCE against the member, or NULL. It is borrowed until
+ * bft_free. */
 const struct blob *bft_evidence_against(const struct bft *b, uint32_t member);
 
 #endif

@@ -1,16 +1,16 @@
 /* choice.c - see choice.h.
  *
  * Four COMMITs leave a certificate with one honest sender of any four CHANGEs, so H covers that
- * block. Five votes leave the block in every honest line. Two liars can hide it only behind a
+ * block. Five votes leave the block in every honest line. Two liars can hide it only with a
  * contradiction, which exposes the old leader. Without that leader, three of four lines are
  * honest. */
 #include "coordd/byzantine/agreement/choice.h"
 
-enum { HONEST_LINES = 3 }; /* of the four without a lying leader's */
+enum { HONEST_LINES = 3 }; /* the honest lines among the four that exclude a lying leader's */
 
 /* The lines that pass through one block. */
 struct lines {
-    const struct bft_change *of[BFT_MEMBERS]; /* NULL: that member's does not */
+    const struct bft_change *of[BFT_MEMBERS]; /* NULL: that member's line misses the block */
 };
 
 static const struct bft_block *block_at(const struct bft_change *c, uint64_t slot)
@@ -27,7 +27,7 @@ static bool passes(const struct bft_change *c, const struct bft_ref *ref)
     return c != NULL && bft_same_ref(block != NULL ? &block->ref : &c->high.ref, ref);
 }
 
-/* Drops the lines that miss `ref`. Returns how many are left. */
+/* Drops the lines that do not pass through `ref`. Returns how many are left. */
 static uint32_t narrow(struct lines *l, const struct bft_ref *ref)
 {
     uint32_t count = 0;
@@ -83,7 +83,8 @@ static bool find_rivals(const struct lines *l, struct bft_choice *choice)
     return false;
 }
 
-/* Moves the choice to a child that `lines_min` lines have. */
+/* Moves the choice to a child that at least `lines_min` lines contain. Returns false if there is
+ * none. */
 static bool descend(struct lines *l, uint32_t lines_min, struct bft_choice *choice)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {

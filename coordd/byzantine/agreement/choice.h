@@ -1,4 +1,4 @@
-/* choice.h - the block behind which a new view opens (rule 8 of README.md).
+/* choice.h - chooses the parent of a new view's opening block (rule 8 of README.md).
  *
  * With at most two liars, the choice is or descends from every block that an earlier view can
  * decide. The leader and every voter compute it from the same CHANGEs. */
@@ -16,8 +16,8 @@ struct bft_choice {
     const struct bft_block *rivals[2]; /* two blocks for one slot, or NULL */
 };
 
-/* `changes` holds verified CHANGEs for one view by member, or NULL. False: one more is needed, and
- * only ret->rivals is set. */
+/* Chooses the block from `changes`, which has each member's verified CHANGE for one view, or NULL.
+ * Returns false if another CHANGE is needed; only ret->rivals is valid then. */
 bool bft_choose(const struct bft_change *const changes[BFT_MEMBERS], struct bft_choice *ret);
 
 #endif

@@ -8,8 +8,9 @@
 #include "coordd/byzantine/agreement/core.h"
 
 enum {
-    LINKED_MS = 1000,     /* a member that is silent for longer lends no clock and is not asked */
-    REMEMBERED_MS = 5000, /* a delay counts for one or two such periods */
+    /* A peer that is silent for longer counts as unlinked, and its clock is not used. */
+    LINKED_MS = 1000,
+    REMEMBERED_MS = 5000, /* a delay is remembered for one or two such periods */
 };
 
 /* ---- delays ---- */
@@ -36,8 +37,8 @@ void bft_note_step(struct bft *b)
     note_delay(b, &b->peers[b->self].delay, (b->now_ns - b->alive_at_ns) / NS_PER_MS);
 }
 
-/* A quorum does without the slowest peer, so one liar cannot lengthen the result. A silent peer is
- * that one. */
+/* A quorum does not need the slowest peer, so one liar cannot lengthen the result. A silent peer
+ * counts as the slowest. */
 int64_t bft_trip_ms(const struct bft *b)
 {
     uint64_t trips[BFT_MEMBERS] = {0};
@@ -114,7 +115,8 @@ uint64_t bft_wall_ms(const struct bft *b)
                : (uint64_t)ns_min((int64_t)own_ms, (int64_t)median_ms(b, LATEST, own_ms));
 }
 
-/* No clock stands in for another here, because a wrong peak would last. */
+/* Records the latest wall time that three clocks have reached. The own clock does not stand in for
+ * a silent peer's here, because a wrong peak would persist. */
 static void note_peak(struct bft *b)
 {
     uint64_t reached_ms = median_ms(b, EARLIEST, 0);
@@ -123,8 +125,9 @@ static void note_peak(struct bft *b)
         b->peak_ms = reached_ms;
         b->peak_ns = b->now_ns;
     }
-    /* A leader could bring the peak's time into the next view, however late that comes. The
-     * timeout is added so that the others' peaks are old enough, too. */
+    /* If the clocks were set back, ask for a new view once the peak is old. Otherwise a leader
+     * could bring the peak's time into the next view, however late that comes. The timeout is added
+     * so that the others' peaks are old enough too. */
     if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS + BFT_TIMEOUT_MS) &&
         b->opened_view == b->record.view && b->peak_ms > bft_wall_ms(b) + BFT_VOTE_AHEAD_MS)
         bft_suspect(b, BFT_ASKED);
@@ -153,7 +156,7 @@ void bft_take_clocks(struct bft *b, uint32_t from)
     int64_t trip_ms = (int64_t)own_stamp_ms(b) - (int64_t)p->alive.stamps_ms[b->self];
 
     if (p->alive.stamps_ms[b->self] == 0 || trip_ms < -BFT_ALIVE_MS) {
-        p->age_ms = BFT_NUMBER_MAX / 2; /* it has not heard this member, or sends no stamps */
+        p->age_ms = BFT_NUMBER_MAX / 2; /* the peer has not heard us, or sends no stamps */
     } else {
         p->age_ms = (uint64_t)ns_max(trip_ms, 0);
         note_delay(b, &p->delay, trip_ms);

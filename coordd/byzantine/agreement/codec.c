@@ -495,5 +495,5 @@ void bft_message_release(struct bft_message *m)
     } else if (m->kind == BFT_MESSAGE_EVIDENCE) {
         blob_unref(m->evidence.block.body);
     }
-    m->kind = BFT_MESSAGE_ALIVE; /* holds nothing */
+    m->kind = BFT_MESSAGE_ALIVE; /* this kind holds no references */
 }

@@ -10,19 +10,20 @@
 
 enum {
     BFT_FETCH_BLOCKS_MAX = 32,
-    BFT_BODIES_BYTES_MAX = BFT_TAIL_MAX * BFT_BODY_BYTES_MAX, /* in one message */
-    BFT_MESSAGE_BYTES_MAX = BFT_BODIES_BYTES_MAX + 64 * 1024, /* a longer one is malformed */
+    /* The most bytes of bodies in one message. */
+    BFT_BODIES_BYTES_MAX = BFT_TAIL_MAX * BFT_BODY_BYTES_MAX,
+    BFT_MESSAGE_BYTES_MAX = BFT_BODIES_BYTES_MAX + 64 * 1024, /* a longer message is malformed */
     BFT_ARENA_BYTES_MAX = BFT_MESSAGE_BYTES_MAX + 1024 * 1024,
 };
 
-/* Why a member suspects its leader. Sent. */
+/* Why a member suspects its leader. The numbers are sent in messages. */
 enum bft_suspicion {
     BFT_TRUSTS = 0,
     BFT_SILENT = 1,    /* the leader's ALIVE is missing */
     BFT_STALLED = 2,   /* the view does not open, or a block stays undecided */
     BFT_IGNORED = 3,   /* an input waits too long */
     BFT_LIED = 4,      /* there is evidence against the leader */
-    BFT_JOINED = 5,    /* two members suspect it, or it does so itself */
+    BFT_JOINED = 5,    /* two members suspect the leader, or the leader suspects itself */
     BFT_RESTARTED = 6, /* the sender is the leader, and has forgotten what it proposed */
     BFT_ASKED = 7,     /* the host asked for another leader, or clocks were set back */
     BFT_SUSPICION_MAX = BFT_ASKED,
@@ -33,7 +34,7 @@ struct bft_alive {
     enum bft_suspicion suspicion;
     uint64_t decided, wall_ms;
     uint32_t convicted;
-    uint64_t stamps_ms[BFT_MEMBERS]; /* clocks.c; all 0 from release 0.3 */
+    uint64_t stamps_ms[BFT_MEMBERS]; /* see clocks.c; release 0.3 sends none, so they are 0 */
 };
 
 struct bft_new_view {
@@ -61,7 +62,7 @@ struct bft_record {
     uint64_t view;
     struct bft_certificate high;
     uint32_t tail_count;
-    struct bft_ref tail[BFT_TAIL_MAX]; /* the blocks behind `high` that it voted for */
+    struct bft_ref tail[BFT_TAIL_MAX]; /* the blocks after `high` that it voted for */
     struct bft_ref voted;              /* its last vote */
     struct bft_ref decided;            /* never outranks `high` */
 };
@@ -81,7 +82,8 @@ enum bft_message_kind {
     BFT_MESSAGE_RECORD,
 };
 
-/* Large: set `kind` and its member rather than clearing the whole. */
+/* A decoded message. The struct is large, so set only `kind` and that member of the union instead
+ * of clearing it. */
 struct bft_message {
     enum bft_message_kind kind;
     union {
@@ -99,15 +101,17 @@ struct bft_message {
     };
 };
 
-/* Both reset `scratch`, an arena of BFT_ARENA_BYTES_MAX. The encoder only borrows the blobs. */
+/* Encodes a message, whose blobs it only borrows. Like bft_decode, it resets `scratch`, which is an
+ * arena of BFT_ARENA_BYTES_MAX. */
 struct blob *bft_encode(struct arena *scratch, const struct bft_message *m);
-/* If true, *ret holds references until bft_message_release. If false, it holds none. */
+/* Decodes a message. On success *ret holds references until bft_message_release. On failure it
+ * holds none. */
 bool bft_decode(const struct bft_key_set *t, struct arena *scratch, struct slice bytes,
                 struct bft_message *ret);
 void bft_message_release(struct bft_message *m);
 void bft_change_release(struct bft_change *c);
 
-/* For packing only: protobuf-c has no const. */
+/* Wraps constant bytes for protobuf-c, which has no const. Use the result only for packing. */
 ProtobufCBinaryData bft_binary(const void *data, size_t length);
 
 #endif

@@ -1,38 +1,42 @@
 /* core.h - struct bft and the functions that the files of this folder share; private.
  *
- * What a peer says is kept in a place of its own, so a liar counts once and displaces no honest
- * member's word. */
+ * Each peer's messages are stored separately, so a liar counts only once and cannot displace an
+ * honest member's message. */
 #ifndef COORD_BFT_CORE_H
 #define COORD_BFT_CORE_H
 
 #include "coordd/byzantine/agreement/bft.h"
 #include "libcoord/base/units.h"
 
-enum { BFT_UNAPPLIED_MAX = 2 * BFT_CHAIN_MAX }; /* decisions wait for the disk at this bound */
+enum { BFT_UNAPPLIED_MAX = 2 * BFT_CHAIN_MAX }; /* further decisions wait for the disk */
 
-/* The longest of this period, and of the one before. */
+/* The longest delay of the current period, which began at since_ns, and of the previous period. */
 struct bft_delay {
     int64_t since_ns, longest_ms, before_ms;
 };
 
-/* Arrays of BFT_WINDOW are indexed by slot modulo that size, and a higher rank replaces a lower.
- * So a liar can displace only what it signed itself. */
+/* What this member knows of a peer.
+ *
+ * Arrays of BFT_WINDOW are indexed by slot modulo that size, and a higher rank replaces a lower. So
+ * a liar can displace only what it signed itself. */
 struct bft_peer {
     struct bft_statement votes[BFT_WINDOW];
-    struct bft_statement commit;      /* its highest */
-    struct bft_statement last_change; /* for evidence */
-    struct bft_change change;         /* its latest for a view that this member leads */
-    uint64_t view;                    /* the highest that it is in */
-    uint64_t wants;                   /* ... or that it wants, by suspecting the one before */
+    struct bft_statement commit;      /* its highest COMMIT */
+    struct bft_statement last_change; /* its last CHANGE, kept for evidence */
+    struct bft_change change;         /* its latest CHANGE for a view that this member leads */
+    uint64_t view;                    /* the highest view that it has entered */
+    /* The highest view that it has entered, or wants because it suspects the previous one's
+     * leader. */
+    uint64_t wants;
     bool heard;
     int64_t heard_ns;
-    struct bft_alive alive;  /* the last */
-    uint64_t age_ms;         /* it was at most so old when it arrived */
+    struct bft_alive alive;  /* its last ALIVE */
+    uint64_t age_ms;         /* the most that this ALIVE can have aged in transit */
     struct bft_delay delay;  /* round trips; for the member itself, how late its steps come */
-    uint64_t decided_before; /* alive.decided at this member's last ALIVE */
-    bool reading;            /* its FETCH waits for the host */
+    uint64_t decided_before; /* alive.decided when this member sent its own last ALIVE */
+    bool reading;            /* the host is reading the log for its FETCH */
     bool read_backwards;
-    struct blob *evidence; /* owned; against it, or NULL */
+    struct blob *evidence; /* owned; the evidence against it, or NULL */
 };
 
 struct bft_pooled {
@@ -51,11 +55,11 @@ struct bft_decision {
     struct blob *body, *entry; /* owned */
 };
 
-enum { BFT_LANES = 2 }; /* for short inputs, and for long ones */
+enum { BFT_LANES = 2 }; /* one lane for short inputs, and one for long ones */
 
 struct bft_input {
     uint64_t key;
-    int64_t since_ns;   /* it times the leader from then on; may lie ahead */
+    int64_t since_ns;   /* the start of the leader's timer; may be in the future */
     struct blob *bytes; /* owned */
     int64_t forward_at_ns, pause_ms;
     bool is_excused;
@@ -67,15 +71,15 @@ struct bft {
     struct bft_key_set key_set;
     uint32_t self;
     struct arena scratch;
-    struct bft_effects *out; /* of the step under way */
+    struct bft_effects *out; /* the effects of the current step */
     int64_t now_ns, wall_ms;
     bool started;
-    struct bft_peer peers[BFT_MEMBERS]; /* itself too */
+    struct bft_peer peers[BFT_MEMBERS]; /* includes this member */
 
     /* store.c */
     struct bft_record record, writing, durable;
     bool dirty;                   /* `record` or the evidence has changed since the last write */
-    uint64_t writes, writes_done; /* begun, and durable */
+    uint64_t writes, writes_done; /* the numbers of writes begun, and of those that are durable */
     struct bft_decision decisions[BFT_UNAPPLIED_MAX];
     uint32_t decisions_count, decisions_writing;
     uint64_t installed; /* the host's state covers the slots up to here */
@@ -85,39 +89,44 @@ struct bft {
     uint32_t pool_count;
 
     /* vote.c */
-    struct bft_block proposals[BFT_WINDOW]; /* valid; the body is dropped once it is obsolete */
+    /* Valid proposals; a body is dropped once its block is obsolete. */
+    struct bft_block proposals[BFT_WINDOW];
     struct bft_own_vote own_votes[BFT_WINDOW];
     struct bft_certificate certificates[BFT_WINDOW];
-    struct bft_ref proposed; /* the leader's last */
+    struct bft_ref proposed; /* the last block that this member proposed as the leader */
 
     /* decide.c */
     bool has_target;
-    struct bft_proof target; /* of a block that is decided, but whose chain is not whole here */
+    struct bft_proof target; /* the proof of a decided block whose ancestors are not all here yet */
     bool recount;            /* a certificate or COMMIT has arrived */
     bool patient;            /* the fifth vote has lately come in time */
     int64_t certified_ns;    /* when `high` rose */
-    int64_t commit_at_ns;    /* when patience ends; NEVER_NS: `high` is decided or committed */
+    /* When the wait for the fifth vote ends; NEVER_NS: `high` is decided or committed. */
+    int64_t commit_at_ns;
 
     /* view.c */
     enum bft_suspicion suspicion;
     uint32_t doublings, slack;
-    int64_t calm_ns;      /* since when `slack` and the view are the same */
-    int64_t view_ns;      /* since when four are in the view; NEVER_NS: they are not */
-    uint64_t opened_view; /* the last in which it saw a decision */
-    int64_t opened_ns;    /* of that view's first decision */
-    int64_t progress_ns;  /* of the last decision, or the last moment with nothing undecided */
-    uint64_t peak_ms;     /* the latest wall time that three clocks had reached at once */
-    int64_t peak_ns;      /* when they last had */
+    int64_t calm_ns;      /* when `slack` or the view last changed */
+    int64_t view_ns;      /* since when four members are in the view; NEVER_NS: fewer are */
+    uint64_t opened_view; /* the last view in which this member saw a decision */
+    int64_t opened_ns;    /* the time of that view's first decision */
+    /* The time of the last decision, or the last moment with nothing undecided. */
+    int64_t progress_ns;
+    uint64_t peak_ms; /* the latest wall time that three clocks had reached at once */
+    int64_t peak_ns;  /* when three clocks were last at peak_ms */
     int64_t alive_at_ns, resend_at_ns;
-    uint64_t restarted_in; /* it must not lead this view: it may have proposed in it before */
+    /* The view at the restart; the member must not lead it, because it may have proposed in it
+     * before. */
+    uint64_t restarted_in;
 
     /* new_view.c */
     uint64_t changed_to;      /* the view of its last CHANGE */
-    struct bft_block opening; /* of a verified NEWVIEW */
-    struct blob *new_view;    /* owned; the leader's, until the view is open */
+    struct bft_block opening; /* the opening block of a verified NEWVIEW */
+    struct blob *new_view;    /* owned; the NEWVIEW that this leader sent, until the view is open */
 
     /* fetch.c */
-    struct bft_fetch want; /* slot 0: no block is lacking */
+    struct bft_fetch want; /* the block to fetch; slot 0: none is missing */
     uint32_t fetch_from;
     int64_t fetch_at_ns;
 
@@ -142,7 +151,8 @@ static inline uint32_t bft_leader(const struct bft *b)
     return bft_leader_of(b->record.view);
 }
 
-/* The first copy of a large message may still be on its way. */
+/* Returns how much longer a message of this size waits before it is resent, because the first copy
+ * may still be in transit. */
 static inline int64_t bft_bulk_ms(size_t bytes)
 {
     return ns_min((int64_t)(bytes / BFT_BYTES_PER_MS), BFT_REPEAT_MS_MAX);
@@ -151,19 +161,22 @@ static inline int64_t bft_bulk_ms(size_t bytes)
 /* bft.c */
 struct bft_effect *bft_emit(struct bft *b, enum bft_effect_kind kind);
 void bft_send(struct bft *b, uint32_t members, const struct bft_message *m);
-void bft_send_bytes(struct bft *b, uint32_t members, struct blob *bytes); /* borrowed */
+void bft_send_bytes(struct bft *b, uint32_t members, struct blob *bytes); /* borrows `bytes` */
 
 /* store.c */
-const char *bft_store_load(struct bft *b, const struct bft_stored *stored); /* NULL, or why not */
+/* Returns an error or NULL. */
+const char *bft_store_load(struct bft *b, const struct bft_stored *stored);
 void bft_store_step(struct bft *b);
 void bft_store_done(struct bft *b);
 
 /* pool.c */
 const struct bft_block *bft_pool_find(const struct bft *b, uint64_t slot,
                                       const struct bft_hash *hash);
-/* Takes a reference of its own. `decided` blocks may use the last BFT_CHAIN_MAX places. */
+/* Adds the block with its own reference to the body, and returns false if the pool is full. Only
+ * `decided` blocks may use the last BFT_CHAIN_MAX places. */
 bool bft_pool_add(struct bft *b, const struct bft_block *block, bool decided);
-/* Walks from this block down to the decided one. Sets *ret_want if a block is lacking. */
+/* Follows the parents from this block down to the last decided one. Sets *ret_want if a block is
+ * missing. */
 enum bft_chain bft_pool_walk(struct bft *b, uint64_t slot, struct bft_hash hash, bool decided,
                              struct bft_fetch *ret_want);
 void bft_pool_prune(struct bft *b);
@@ -187,10 +200,10 @@ void bft_install(struct bft *b, struct slice entry);
 
 /* view.c */
 bool bft_is_undecided(const struct bft *b);
-void bft_enter_view(struct bft *b, uint64_t view); /* if it is a later one */
+void bft_enter_view(struct bft *b, uint64_t view); /* ignores a view that is not later */
 void bft_suspect(struct bft *b, enum bft_suspicion why);
 void bft_take_alive(struct bft *b, uint32_t from, const struct bft_alive *alive);
-void bft_view_progress(struct bft *b); /* a block was decided */
+void bft_view_progress(struct bft *b); /* call it when a block was decided */
 void bft_view_step(struct bft *b);
 void bft_send_alive(struct bft *b);
 int64_t bft_view_wake_at(const struct bft *b);
@@ -199,7 +212,7 @@ int64_t bft_view_wake_at(const struct bft *b);
 void bft_sort(uint64_t values[BFT_MEMBERS]);
 void bft_note_step(struct bft *b);
 void bft_put_clocks(const struct bft *b, struct bft_alive *alive);
-void bft_take_clocks(struct bft *b, uint32_t from); /* of its last ALIVE */
+void bft_take_clocks(struct bft *b, uint32_t from); /* from that peer's last ALIVE */
 bool bft_is_linked(const struct bft *b, uint32_t member);
 
 /* new_view.c */
@@ -222,14 +235,15 @@ void bft_compare(struct bft *b, const struct bft_statement *first,
                  const struct bft_statement *second);
 void bft_compare_blocks(struct bft *b, const struct bft_block *first,
                         const struct bft_block *second);
-/* For a block with a verified signature. Convicts the leader if it is invalid. */
+/* Returns whether the block's body is valid, and convicts its leader if not. The block's signature
+ * must have been verified. */
 bool bft_judge_body(struct bft *b, const struct bft_block *block);
 void bft_evidence_resend(struct bft *b);
 
 /* waiting.c */
 void bft_forward_step(struct bft *b);
-void bft_forward_anew(struct bft *b); /* to a new leader */
+void bft_forward_anew(struct bft *b); /* restarts forwarding for a new leader */
 int64_t bft_forward_wake_at(const struct bft *b);
-int64_t bft_waiting_since(const struct bft *b); /* NEVER_NS: no input waits */
+int64_t bft_waiting_since(const struct bft *b); /* returns NEVER_NS if no input waits */
 
 #endif

@@ -9,7 +9,8 @@
 
 /* ---- COMMITs ---- */
 
-/* A COMMIT promises that each later CHANGE of this member has a certificate at least as high. */
+/* Sends a COMMIT for the durable certificate, if that is new and of the current view. A COMMIT
+ * promises that each later CHANGE of this member has a certificate at least as high. */
 static void commit(struct bft *b)
 {
     const struct bft_ref *high = &b->durable.high.ref;
@@ -26,7 +27,8 @@ static void commit(struct bft *b)
     b->recount = true;
 }
 
-/* Another member may lack the fifth vote that decided a block here. */
+/* True if a peer has committed further than this member in this view. That peer may lack the fifth
+ * vote that decided the block here, and then needs our COMMIT. */
 static bool is_asked(const struct bft *b)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++)
@@ -69,7 +71,8 @@ void bft_take_commit(struct bft *b, const struct bft_statement *statement)
 
 /* ---- proofs ---- */
 
-/* Of two targets that lack blocks the nearer stays, so a stream of proofs starves neither. */
+/* Makes the proof's block the target to decide. If both the old and the new target lack blocks, the
+ * lower one is kept, so that a stream of proofs cannot starve it. */
 static void aim(struct bft *b, const struct bft_proof *p)
 {
     const struct bft_ref *ref = &p->certificate.ref;
@@ -137,7 +140,8 @@ static void set_decided(struct bft *b, const struct bft_ref *ref)
     bft_view_progress(b);
 }
 
-/* Every entry carries the proof that decided it, so any part of a log can be served. */
+/* Decides the target and its ancestors, which are `count` blocks. Every log entry carries the proof
+ * that decided it, so any part of a log can be served. */
 static void decide(struct bft *b, uint32_t count)
 {
     const struct bft_ref *last = &b->target.certificate.ref;
@@ -173,7 +177,7 @@ void bft_decide_step(struct bft *b)
             return;
         chain = bft_pool_walk(b, ref->slot, ref->block, true, &b->want);
         count = (uint32_t)(ref->slot - b->record.decided.slot);
-        if (chain == BFT_CHAIN_FOREIGN) /* only with three liars */
+        if (chain == BFT_CHAIN_FOREIGN) /* needs three liars */
             b->has_target = false;
         if (chain != BFT_CHAIN_WHOLE || b->decisions_count + count > BFT_UNAPPLIED_MAX)
             return;
@@ -181,7 +185,8 @@ void bft_decide_step(struct bft *b)
     }
 }
 
-/* The proof raises `high` past the installed block. Else the tail would lose its blocks. */
+/* The proof raises `high` to the installed block or beyond. Otherwise the tail would refer to
+ * blocks that the pool has dropped. */
 void bft_install(struct bft *b, struct slice entry)
 {
     struct bft_message m;

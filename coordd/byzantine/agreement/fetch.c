@@ -5,13 +5,13 @@
 #include "coordd/byzantine/agreement/core.h"
 #include "libcoord/base/check.h"
 
-enum { FETCH_AGAIN_MS = 50 }; /* without a useful answer, the next member is asked */
+enum { FETCH_AGAIN_MS = 50 }; /* the next member is asked after this long without a useful answer */
 
 /* ---- asking ---- */
 
 static bool is_ahead(const struct bft *b, uint32_t member)
 {
-    /* What the last ALIVE says may be on its way here. */
+    /* The peer's latest ALIVE is not used, because those decisions may still be in transit. */
     return b->peers[member].decided_before > b->record.decided.slot;
 }
 
@@ -78,7 +78,7 @@ void bft_take_fetched(struct bft *b, const struct bft_fetched *f)
 
 /* ---- serving ---- */
 
-/* Borrows the body. False if the answer is full. */
+/* Adds the block to the answer, and borrows its body. Returns false if the answer is full. */
 static bool append(struct bft_fetched *f, const struct bft_block *block)
 {
     size_t bytes = block->body->length;
@@ -139,8 +139,9 @@ void bft_take_fetch(struct bft *b, uint32_t from, const struct bft_fetch *f)
     bft_send(b, 1u << from, &m);
 }
 
-/* A forward answer starts at the last block that has its own proof. If none has, it is only the
- * proof of a later block, and the member fetches backwards from there. */
+/* Adds a log entry to the answer, and returns false if that is full. A forward answer starts at the
+ * last block that has its own proof. If no block has, the answer is only the proof of a later
+ * block, and the member fetches backwards from there. */
 static bool add_entry(struct bft_fetched *answer, const struct bft_fetched *entry, bool backwards)
 {
     if (!backwards && answer->blocks_count == 0) {

@@ -9,7 +9,8 @@
 /* The leader is stricter than its voters, so that a small difference of clocks costs no view. */
 enum { LEADER_TAIL_AHEAD_MS = (BFT_VOTE_AHEAD_MS + BFT_TAIL_AHEAD_MS) / 2 };
 
-/* An honest member may have voted for its tail before the clocks were set back. */
+/* True if no block of the tail is more than `ahead_ms` in the future. The peak of the wall time
+ * counts too, because an honest member may have voted before the clocks were set back. */
 static bool tail_is_timely(const struct bft *b, const struct bft_change *c, uint64_t ahead_ms)
 {
     uint64_t wall_ms = bft_wall_ms(b), latest_ms = b->peak_ms > wall_ms ? b->peak_ms : wall_ms;
@@ -49,7 +50,7 @@ static bool choose(struct bft *b, const struct bft_change *const changes[BFT_MEM
     return chosen;
 }
 
-/* The member will vote for this opening block, once it has the ancestors. */
+/* Adopts an opening block. The member votes for it once it has the ancestors. */
 static void adopt(struct bft *b, const struct bft_choice *choice, const struct bft_block *opening)
 {
     for (uint32_t i = 0; i < choice->tail_count; i++) {
@@ -79,7 +80,8 @@ void bft_take_change(struct bft *b, const struct bft_change *c)
         (void)blob_ref(c->tail[i].body);
 }
 
-/* The view is durable first: after its CHANGE a member never votes in an earlier view. */
+/* The CHANGE is sent only when the view is durable, because the member must never vote in an
+ * earlier view afterwards. */
 void bft_send_change(struct bft *b)
 {
     const struct bft_record *r = &b->record;
@@ -93,7 +95,7 @@ void bft_send_change(struct bft *b)
     for (uint32_t i = 0; i < r->tail_count; i++) {
         const struct bft_block *block = bft_pool_find(b, r->tail[i].slot, &r->tail[i].block);
 
-        if (block == NULL) /* only with three liars */
+        if (block == NULL) /* needs three liars */
             return;
         m.change.tail[m.change.tail_count++] = *block;
     }

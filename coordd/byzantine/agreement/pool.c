@@ -32,7 +32,8 @@ static bool is_block(const struct bft_block *block, uint64_t slot, const struct 
     return block->body != NULL && block->ref.slot == slot && bft_same_hash(&block->ref.block, hash);
 }
 
-/* Also finds a proposal that the member has not voted for, and pools it. */
+/* Returns the block from the pool, or NULL. It also finds a proposal that the member has not voted
+ * for, and adds that to the pool. */
 static const struct bft_block *obtain(struct bft *b, uint64_t slot, const struct bft_hash *hash,
                                       bool decided)
 {

@@ -167,7 +167,8 @@ bool bft_certificate_verify(const struct bft_key_set *t, const struct bft_certif
     return true;
 }
 
-/* No tail holds an opening block, so the next view could miss it. */
+/* Five votes do not decide an opening block, because no tail holds such a block and the next view
+ * could miss it. */
 bool bft_decides_alone(const struct bft_certificate *c)
 {
     return bft_count(c->voters) == BFT_MEMBERS && !c->ref.opening;

@@ -13,7 +13,7 @@ enum {
     BFT_MEMBERS = 5, /* numbered from 0; masks have one bit for each */
     BFT_ALL = (1 << BFT_MEMBERS) - 1,
     BFT_QUORUM = 4,   /* two quorums share three members, so one honest one */
-    BFT_TAIL_MAX = 4, /* a member votes at most so many slots past its highest certificate */
+    BFT_TAIL_MAX = 4, /* a member votes at most this many slots past its highest certificate */
     BFT_BODY_BYTES_MAX = 2 * 1024 * 1024,
     BFT_HASH_BYTES = 32,
     BFT_SIGNATURE_BYTES = 64,
@@ -31,7 +31,7 @@ struct bft_signature {
 };
 
 struct bft_ref {
-    uint64_t view, slot; /* the rank */
+    uint64_t view, slot; /* blocks rank by view, then by slot */
     bool opening;        /* the first block of its view; it has an empty body */
     struct bft_hash block;
 };
@@ -41,11 +41,11 @@ struct bft_block {
     struct bft_hash parent, body_hash;
     uint64_t time_ms; /* may be earlier than the parent's */
     struct bft_signature signature;
-    struct blob *body; /* a reference of whoever holds the struct; NULL: left out */
+    struct blob *body; /* the holder of the struct owns one reference; NULL: left out */
 };
 
-/* All four must be deterministic in what they accept, and must not call back into this folder's
- * step. */
+/* The host's functions for hashes, signatures and bodies. They must be deterministic in what they
+ * accept, and must not call bft_step. */
 struct bft_functions {
     void *context; /* borrowed while the key set is in use */
     void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* collision resistant */
@@ -57,12 +57,12 @@ struct bft_functions {
     bool (*valid)(void *context, const struct bft_block *block);
 };
 
-/* What a key set starts from. It lasts until one of the five keys is replaced. */
+/* The origin of a key set. A key set lasts until one of the five keys is replaced. */
 struct bft_origin {
     uint8_t cell[16];
     uint64_t epoch, key_set;
-    uint64_t slot;         /* the last one before the key set */
-    struct bft_hash start; /* covers the five keys and the state at `slot` */
+    uint64_t slot;         /* the last slot before the key set */
+    struct bft_hash start; /* a hash of the five keys and the state at `slot` */
 };
 
 struct bft_key_set {
@@ -70,23 +70,25 @@ struct bft_key_set {
     struct bft_ref genesis; /* the only block of view 0; every signature covers it */
 };
 
-/* Stored, sent and signed. */
+/* These numbers are stored, sent and signed. */
 enum bft_statement_kind { BFT_PROPOSE = 1, BFT_VOTE = 2, BFT_COMMIT = 3, BFT_CHANGE = 4 };
 
 struct bft_statement {
     enum bft_statement_kind kind;
     uint32_t member;
     struct bft_ref ref;
-    uint64_t next_view;  /* BFT_CHANGE, else 0 */
-    struct bft_hash end; /* BFT_CHANGE, else zeros */
+    uint64_t next_view; /* only in a BFT_CHANGE; otherwise 0 */
+    /* Only in a BFT_CHANGE: the hash of its line's last block; otherwise zeros. */
+    struct bft_hash end;
     struct bft_signature signature;
 };
 
-/* Every signed or hashed text starts with BFT_DOMAIN and a tag: a statement's kind, or these. */
+/* Every signed or hashed text starts with BFT_DOMAIN and a tag, which is a statement's kind or one
+ * of the BFT_TAG values. */
 #define BFT_DOMAIN "coord-bft"
 enum { BFT_TAG_BLOCK = 16, BFT_TAG_GENESIS = 17, BFT_TAG_RECEIPT = 18 };
 
-/* Four or five votes. The genesis block needs none. */
+/* Four or five votes for one block. The genesis block needs none. */
 struct bft_certificate {
     struct bft_ref ref;
     uint32_t voters;
@@ -99,7 +101,8 @@ struct bft_proof {
     struct bft_statement commits[BFT_QUORUM];
 };
 
-/* What a member brings into `view`. `high` and `tail` are its line. */
+/* A member's CHANGE for `view`. Its line is the certified block `high`, followed by the blocks of
+ * `tail` that it voted for. */
 struct bft_change {
     uint32_t member;
     uint64_t view;
@@ -109,7 +112,8 @@ struct bft_change {
     struct bft_signature signature;
 };
 
-/* An invalid block if block.body is set, else two statements. */
+/* Evidence of a lie: an invalid block if block.body is set, and otherwise two contradictory
+ * statements. */
 struct bft_evidence {
     struct bft_statement first, second;
     struct bft_block block;
@@ -156,11 +160,13 @@ bool bft_statement_verify(const struct bft_key_set *t, const struct bft_statemen
 
 /* Computes ref.block, and body_hash if there is a body. */
 void bft_block_hash(const struct bft_key_set *t, struct bft_block *block);
-void bft_block_sign(const struct bft_key_set *t, struct bft_block *block); /* hashes it first */
+/* Hashes the block first. */
+void bft_block_sign(const struct bft_key_set *t, struct bft_block *block);
 struct bft_statement bft_block_statement(const struct bft_block *block);
 bool bft_block_verify(const struct bft_key_set *t,
-                      const struct bft_block *block); /* the signature */
-bool bft_block_is_valid(const struct bft_key_set *t, const struct bft_block *block); /* the body */
+                      const struct bft_block *block); /* checks the signature */
+/* Checks the body. */
+bool bft_block_is_valid(const struct bft_key_set *t, const struct bft_block *block);
 
 struct bft_statement bft_certificate_vote(const struct bft_certificate *c, uint32_t member);
 bool bft_certificate_verify(const struct bft_key_set *t, const struct bft_certificate *c);
@@ -176,7 +182,7 @@ void bft_change_sign(const struct bft_key_set *t, struct bft_change *c);
 /* Checks all signatures, and that the tail continues `high`. Ignores bodies. */
 bool bft_change_verify(const struct bft_key_set *t, const struct bft_change *c);
 
-/* Whether no honest member signs both. Ignores the signatures. */
+/* True if no honest member would sign both statements. It does not check the signatures. */
 bool bft_contradict(const struct bft_statement *first, const struct bft_statement *second);
 uint32_t bft_evidence_accused(const struct bft_evidence *e);
 bool bft_evidence_verify(const struct bft_key_set *t, const struct bft_evidence *e);

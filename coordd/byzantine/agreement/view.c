@@ -6,7 +6,7 @@
 #include "coordd/byzantine/agreement/core.h"
 
 enum {
-    JOIN_COUNT = 2,  /* one of two is honest */
+    JOIN_COUNT = 2,  /* at least one of two is honest */
     LEAVE_COUNT = 3, /* two of three are honest, so all others join them */
 };
 
@@ -59,7 +59,8 @@ static int64_t timeout_ns(const struct bft *b)
     return ms_to_ns(ns_max(least_ms, BFT_TIMEOUT_TRIPS * bft_trip_ms(b)));
 }
 
-/* On overloaded machines every leader would decide a little and then be deposed. */
+/* True if this view timed out soon after it had opened. Without a longer timeout, every leader on
+ * overloaded machines would decide a little and then be deposed. */
 static bool was_too_hasty(const struct bft *b)
 {
     return b->opened_view == b->record.view && b->now_ns < b->opened_ns + ms_to_ns(BFT_CALM_MS) &&
@@ -92,11 +93,12 @@ void bft_view_progress(struct bft *b)
     if (b->record.decided.view == b->record.view && b->opened_view != b->record.view) {
         b->opened_view = b->record.view;
         b->opened_ns = b->now_ns;
-        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* no tail of this view is as old */
+        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* no tail in this view is that old */
             b->peak_ms = 0;
         bft_forward_anew(b);
         b->doublings = 0;
-        /* Its blocks will take about as long. Else only members that time out would learn that. */
+        /* If the view took longer than the timeout to open, its blocks will take about as long. So
+         * raise the timeout now. Otherwise only members that time out would raise it. */
         while (b->slack < BFT_SLACK_MAX && b->view_ns < b->now_ns - timeout_ns(b))
             b->slack++;
     }
@@ -110,7 +112,7 @@ void bft_suspect(struct bft *b, enum bft_suspicion why)
     }
 }
 
-/* The earliest timeout of the view, and its cause. */
+/* Returns the view's earliest timeout, and sets *ret_why to its cause. */
 static int64_t deadline(const struct bft *b, enum bft_suspicion *ret_why)
 {
     const struct bft_peer *leader = &b->peers[bft_leader(b)];
@@ -143,7 +145,7 @@ int64_t bft_view_wake_at(const struct bft *b)
     return deadline(b, &why);
 }
 
-/* Two members in later views take this one along, to the second highest. */
+/* Enters the second highest view among the peers' views, if that is later than the current one. */
 static void follow(struct bft *b)
 {
     uint64_t views[BFT_MEMBERS];
@@ -169,7 +171,7 @@ static void judge_leader(struct bft *b, uint32_t suspecting)
         bft_suspect(b, why);
 }
 
-/* Returns the others who suspect the leader of the present view, or have left it. */
+/* Returns the mask of peers that suspect the current view's leader, or have left the view. */
 static uint32_t survey(struct bft *b)
 {
     uint32_t suspecting = 0, present = 1u << b->self;

@@ -62,7 +62,8 @@ void bft_take_proposal(struct bft *b, const struct bft_block *block)
 
 /* ---- casting votes ---- */
 
-/* The tail follows `high`. It ends where the certified line has passed it or gone another way. */
+/* Makes `c` the highest certificate. The tail keeps only the blocks after it, and becomes empty if
+ * it does not contain the certified block. */
 static void raise_high(struct bft *b, const struct bft_certificate *c)
 {
     struct bft_record *r = &b->record;
@@ -74,7 +75,7 @@ static void raise_high(struct bft *b, const struct bft_certificate *c)
     memmove(r->tail, r->tail + passed, r->tail_count * sizeof *r->tail);
     r->high = *c;
     b->certified_ns = b->now_ns;
-    b->dirty |= c->ref.view != r->view; /* else bft_commit_step or a decision writes it */
+    b->dirty |= c->ref.view != r->view; /* otherwise a COMMIT or decision writes it */
     bft_enter_view(b, c->ref.view);
 }
 

@@ -7,7 +7,8 @@
  * long inputs have a lane each: a flood of long ones gives a liar no time for a short one. */
 #include "coordd/byzantine/agreement/core.h"
 
-/* A round carries a body's size in each lane, and two rounds in a row carry at least that. */
+/* A round carries up to a body's size in each lane. Two consecutive full rounds carry at least that
+ * much, so this is a lower bound on the mean. */
 enum { ROUND_BYTES_MEAN = BFT_BODY_BYTES_MAX / 2 };
 
 static uint32_t lane_of(const struct bft_input *in)
@@ -15,7 +16,7 @@ static uint32_t lane_of(const struct bft_input *in)
     return in->bytes->length > BFT_SHORT_BYTES_MAX;
 }
 
-/* Puts it at the end of its lane. */
+/* Puts the input at the end of its lane, and restarts its timers. */
 static void enqueue(struct bft *b, struct bft_input *in, int64_t now_ns)
 {
     int64_t rounds = (int64_t)(b->lane_bytes[lane_of(in)] / ROUND_BYTES_MEAN);

@@ -1,13 +1,13 @@
 /* gate.h - what the servers and their local users may ask of a Byzantine cell.
  *
- * In a Paxos cell they are operators. Here a liar has a member's certificate, and would be one at
- * all five servers. So these principals get the status, and nothing else. */
+ * In a Paxos cell they are operators. Here a liar has a member's certificate, and would be an
+ * operator at all five servers. So these principals get the status, and nothing else. */
 #ifndef COORD_BYZANTINE_GATE_H
 #define COORD_BYZANTINE_GATE_H
 
 #include "coordd/contract/event.h"
 
-/* For a STREAM_MESSAGE: NULL, or a constant that says why its stream must end. */
+/* Checks a STREAM_MESSAGE. Returns NULL, or a constant that says why its stream must end. */
 const char *gate_refusal(const struct replica_event *event);
 
 #endif

@@ -32,7 +32,8 @@ bool join_is_byzantine(const struct join_config *config)
     return cert_read(path, NULL, &info, why) && info.byzantine;
 }
 
-/* The token has no name. An answer without one is "". */
+/* Asks the other members for the cell's name, which the token lacks. Returns false unless EQUAL_MIN
+ * of them give the same name. A missing answer counts as "". */
 static bool ask_name(const struct join_config *c, struct tls *tls,
                      char ret[REPLICA_CELL_NAME_BYTES_MAX + 1], char why[PROBE_TEXT_BYTES])
 {
@@ -59,7 +60,8 @@ static void list_members(const struct join_config *c, struct store_identity *own
     for (uint32_t m = 0; m < MEMBERS; m++) {
         bool is_own = m + 1 == own->self;
         struct cell_member *to = &list->members[m];
-        /* Only the own incarnation is read; the list needs one for each. */
+        /* The list needs an incarnation for each member, but only this member's own is ever
+         * read. */
         *to = (struct cell_member){.id = m + 1,
                                    .role = MEMBER_VOTER,
                                    .incarnation = own->incarnation,

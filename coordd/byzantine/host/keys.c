@@ -39,7 +39,8 @@ static void hash(void *context, struct slice text, struct bft_hash *ret)
           EVP_DigestFinal_ex(k->digest, ret->bytes, NULL));
 }
 
-/* The counters in ECB mode are CTR's key stream, without OpenSSL's costly setting of an IV. */
+/* Expands a seed with AES-256-CTR. Encrypting the counters in ECB mode gives the same key stream,
+ * and avoids OpenSSL's costly setting of an IV. */
 static void expand(void *context, const struct bft_hash *seed, uint8_t *ret, size_t bytes)
 {
     struct keys *k = context;
@@ -67,7 +68,7 @@ static void sign(void *context, struct slice text, struct bft_signature *ret)
     ECDSA_SIG_free(pair);
 }
 
-/* NULL unless the key is a point of the curve. */
+/* Returns a context that verifies with `key`, or NULL if the key is no point of the curve. */
 static EVP_PKEY_CTX *verifier_new(struct bft_key key)
 {
     char group[] = SN_X9_62_prime256v1;
@@ -103,7 +104,8 @@ static EVP_PKEY_CTX *find_verifier(struct keys *k, const struct bft_key *key)
     return context;
 }
 
-/* Returns the length, or 0 if s is the higher of the two. */
+/* Encodes a signature as DER. Returns the length, or 0 if s is the higher of its two possible
+ * values. */
 static size_t encode(const struct keys *k, const struct bft_signature *signature,
                      uint8_t der[DER_BYTES_MAX])
 {
@@ -129,7 +131,7 @@ static bool verify(void *context, const struct bft_key *key, struct slice text,
     if (verifier != NULL && length > 0 &&
         EVP_PKEY_verify(verifier, der, length, digest.bytes, sizeof digest.bytes) == 1)
         return true;
-    ERR_clear_error(); /* TLS on this thread would take them for its own */
+    ERR_clear_error(); /* TLS on this thread would mistake these errors for its own */
     return false;
 }
 

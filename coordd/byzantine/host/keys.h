@@ -12,16 +12,16 @@
 
 #include "coordd/byzantine/replica/bft_replica.h"
 
-enum { KEYS_CACHED_MAX = 16 }; /* decoded public keys; the oldest is decoded again when needed */
+enum { KEYS_CACHED_MAX = 16 }; /* decoded public keys; a new one replaces the oldest */
 
 struct keys;
 
-/* Takes a reference to the private key. NULL unless it is of P-256. */
+/* Takes a reference to the private key. Returns NULL unless it is a P-256 key. */
 struct keys *keys_new(EVP_PKEY *own);
 void keys_free(struct keys *k);
 
 const struct bft_key *keys_own(const struct keys *k);
-/* `k` is borrowed while the functions are in use. */
+/* Returns the cryptographic functions for the replica. They borrow `k`. */
 struct bft_crypto keys_crypto(struct keys *k);
 
 #endif

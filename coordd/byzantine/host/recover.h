@@ -6,7 +6,7 @@
 #include "coordd/admin/epoch_config.h"
 #include "coordd/storage/inspect.h"
 
-/* Returns the exit status. */
+/* Writes the backup, and returns the exit status. */
 int byzantine_recover(const struct epoch_config *config, const struct inspection *old);
 
 #endif

@@ -87,7 +87,7 @@ static void hash_record(void *digest, struct slice key, struct slice value)
     hash_part(digest, value);
 }
 
-/* Covers all that the five must have been given alike. */
+/* Sets key_set->start to a hash of all inputs that must be the same for the five members. */
 static void set_start(struct key_set *key_set, const struct byzantine_restore *c, const char *name,
                       const struct state *backup)
 {
@@ -106,7 +106,8 @@ static void set_start(struct key_set *key_set, const struct byzantine_restore *c
     buffer_release(&given);
 }
 
-/* The backup cannot show the epochs that came after it. Only the present time is above them all. */
+/* Checks --epoch against the backup and the clock. The backup cannot show the epochs that came
+ * after it, so only the present time is sure to be above them all. */
 static int check_epoch(const struct byzantine_restore *c, const struct state *state)
 {
     uint64_t now_s = (uint64_t)clock_wall_ms() / 1000, data_s = state_time_ms(state) / 1000;
@@ -136,7 +137,8 @@ static int check_epoch(const struct byzantine_restore *c, const struct state *st
     return COORDD_EXIT_OK;
 }
 
-/* No number is issued before the epoch's second is over, so the next `date +%s` is higher. */
+/* Returns how long the command must wait so that the cell issues no number before the epoch's
+ * second is over. The next `date +%s` is then higher. */
 static int64_t pause_ms(const struct byzantine_restore *c)
 {
     if (c->common.trusts_clock || c->common.clone[0] != '\0')

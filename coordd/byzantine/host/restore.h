@@ -1,8 +1,8 @@
 /* restore.h - `coordd restore --byzantine`: makes one member's directory from a backup.
  *
  * No member can attest to the others, so each of the five is restored from the same file, keys and
- * epoch. The first block of the new cell covers all three: members that differ ignore each other.
- */
+ * epoch. The first block of the new cell depends on all three, so members that differ in them
+ * ignore each other. */
 #ifndef COORD_BYZANTINE_RESTORE_H
 #define COORD_BYZANTINE_RESTORE_H
 
@@ -17,10 +17,10 @@ struct byzantine_restore {
     uint32_t members_count;
 };
 
-/* As the functions of coordd/settings/config.h. */
+/* Parses the arguments in the same way as the functions of coordd/settings/config.h. */
 MUST_USE enum err byzantine_restore_parse(int argc, char **argv, struct byzantine_restore *ret,
                                           char *why);
-/* Returns an exit status, and has printed the error. */
+/* Restores the directory, prints any error and returns an exit status. */
 int byzantine_restore_run(const struct byzantine_restore *c, const struct store_options *storage);
 
 #endif

@@ -20,7 +20,8 @@ static void free_server(struct engine *e)
     keys_free(keys);
 }
 
-/* Only now are the keys of the present key set known. */
+/* Ends the loading, and checks this member's key against the present key set, which is known only
+ * now. */
 static int loaded(struct engine *e, int64_t now_ns)
 {
     struct bft_replica *r = bft_replica_of(e);

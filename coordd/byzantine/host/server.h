@@ -5,7 +5,7 @@
 #include "coordd/byzantine/host/keys.h"
 #include "coordd/host/engine.h"
 
-/* Such a cell always requires TLS, whatever the settings say. */
+/* The TLS settings of a Byzantine cell, which always requires TLS, whatever its settings say. */
 extern const struct tls_config byzantine_tls;
 
 /* Refuses the settings that such a cell cannot have, and reads key.pem and members.pem. */

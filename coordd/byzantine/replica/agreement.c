@@ -26,7 +26,8 @@ static void sign(void *context, struct slice text, struct bft_signature *ret)
     hash(r, text, &own->text);
 }
 
-/* Its own receipts come back in blocks, and need no check. */
+/* True if this server recently made this signature. Its own receipts come back in blocks, and need
+ * no verification. */
 static bool has_signed(struct bft_replica *r, struct slice text, const struct bft_signature *s)
 {
     struct bft_hash of_text;
@@ -101,7 +102,7 @@ void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame)
     } else if (in.failed || hello->is_impostor || ending_frame(r, member, kind, key_set, body)) {
         return;
     } else if (memcmp(key_set.data, &r->signing.genesis.block, key_set.length) != 0) {
-        if (hello->key_set == r->key_set.number) /* else one of the two is catching up */
+        if (hello->key_set == r->key_set.number) /* otherwise one side is catching up */
             view_tell_of_peer(
                 r, member, "this peer has other keys or another epoch; its messages are ignored");
     } else if (kind == BFT_FRAME_AGREEMENT) {
@@ -127,7 +128,7 @@ static struct input_turn turn(void *context, struct slice input, const struct in
     CHECK(input_decode(input, &in));
     struct input_turn due = input_turn_of(r->state, r->applied, &in);
     if (in.kind == INPUT_REPLACE && !asking_wants(r, &in, input))
-        due.applied_min = UINT64_MAX; /* so no receipt counts */
+        due.applied_min = UINT64_MAX; /* so that no receipt counts */
     return due;
 }
 
@@ -192,7 +193,7 @@ void agreement_log_read(struct bft_replica *r, const struct replica_event *e)
 
     CHECK(e->entries_count <= BFT_FETCH_BLOCKS_MAX);
     if (e->token >> TOKEN_KIND_BITS <= r->key_set.slot)
-        return; /* an earlier key set has asked */
+        return; /* the read was for an earlier key set */
     if (e->entries_count > 0 && e->entries[0].slot == e->token >> TOKEN_KIND_BITS)
         for (; read.entries_count < e->entries_count; read.entries_count++)
             entries[read.entries_count] = blob_slice(e->entries[read.entries_count].value);

@@ -1,4 +1,4 @@
-/* bft_replica.h - one server of a Byzantine cell, behind the contract of coordd/contract.
+/* bft_replica.h - one server of a Byzantine cell, with the interface of coordd/contract.
  *
  * The functions are those of coordd/replica/replica.h, are called in the same order, and mean the
  * same. Only the differences are described here. Member ids are 1 to 5.
@@ -31,13 +31,13 @@ enum {
     BFT_REPLICA_MESSAGE_BYTES_MAX = BFT_FRAME_HEADER_BYTES + BFT_MESSAGE_BYTES_MAX,
 };
 
-/* Sent. */
+/* These numbers are sent in frames. */
 enum bft_frame_kind {
     BFT_FRAME_AGREEMENT = 1, /* coordd/byzantine/agreement/codec.h */
     BFT_FRAME_INPUTS = 2,    /* body.h */
     BFT_FRAME_CATCH_UP = 3,  /* catch_up_codec.h */
     BFT_FRAME_HELLO = 9,     /* hello.c */
-    BFT_FRAME_ENDING = 10,   /* as AGREEMENT; its proof is passed on; ending.c */
+    BFT_FRAME_ENDING = 10,   /* like AGREEMENT, but its proof is passed on (ending.c) */
     BFT_FRAME_LEVEL = 11,    /* upgrade.c */
 };
 
@@ -45,14 +45,16 @@ struct bft_key {
     uint8_t bytes[BFT_KEY_BYTES];
 };
 
-/* Keys are arguments because they change with the key set. A key may be malformed. */
+/* The host's cryptography. Keys are passed as arguments because they change with the key set. A key
+ * may be malformed. */
 struct bft_crypto {
     void *context; /* borrowed until bft_replica_free */
     void (*hash)(void *context, struct slice text, struct bft_hash *ret); /* SHA-256 */
     void (*sign)(void *context, struct slice text, struct bft_signature *ret);
     bool (*verify)(void *context, const struct bft_key *key, struct slice text,
                    const struct bft_signature *signature);
-    /* The key stream of AES-256-CTR with `seed` as key and a counter from 0; for roots. */
+    /* Writes the key stream of AES-256-CTR, with `seed` as the key and a counter from 0. State
+     * roots use it. */
     void (*expand)(void *context, const struct bft_hash *seed, uint8_t *ret, size_t bytes);
 };
 
@@ -64,7 +66,8 @@ struct bft_replica_config {
 struct engine;
 struct bft_replica;
 
-/* A replica begins with its engine (coordd/replica/engine.h). */
+/* The engine (coordd/replica/engine.h) is the first field of a replica, so a cast converts between
+ * them. */
 static inline struct engine *bft_replica_engine(struct bft_replica *r)
 {
     return (struct engine *)r;
@@ -95,7 +98,8 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns);
 void bft_replica_step(struct bft_replica *r, const struct replica_event *event,
                       struct effects *out);
 
-/* `ballot` is the view. `serving` and `led`: it takes part in links, and its view is open. */
+/* In *ret, `ballot` is the view. `led` means that the server serves links, its view is open, and it
+ * hears a quorum. `serving` means that it also leads that view. */
 void bft_replica_view(const struct bft_replica *r, int64_t now_ns, struct replica_view *ret);
 struct replica_stats;
 void bft_replica_stats(const struct engine *e, struct replica_stats *ret);
@@ -103,15 +107,17 @@ void bft_replica_stats(const struct engine *e, struct replica_stats *ret);
 void bft_replica_want_checkpoint(struct engine *e);
 
 struct revocations;
-/* The list stays on this server: a liar must not revoke certificates at the others. */
+/* Adds a revocation list on this server only, because a liar must not revoke certificates at the
+ * others. */
 bool bft_replica_add_revocations(struct engine *e, struct slice entry);
 const struct revocations *bft_replica_revocations(struct engine *e);
 
-/* Borrowed until the next step, for inspection only. */
+/* These results are only for inspection, and are borrowed until the next step. */
 struct state;
 const struct state *bft_replica_state(const struct bft_replica *r);
 const struct cell_config *bft_replica_members(const struct bft_replica *r);
-/* The host must link only with the owners of these five keys. They change with EFFECT_MEMBERS. */
+/* Returns the five members' keys. The host must link only with their owners. They change with
+ * EFFECT_MEMBERS. */
 const struct bft_key *bft_replica_peers(const struct bft_replica *r);
 const struct bft_key_set *bft_replica_key_set(const struct bft_replica *r);
 struct bft_status bft_replica_agreement(const struct bft_replica *r); /* members count from 0 */

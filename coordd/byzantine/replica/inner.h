@@ -7,7 +7,7 @@
  *   view.c       the server's status and metrics
  *   inputs/      collects inputs and their receipts, and builds blocks of them
  *   serving/     applies decided blocks, runs the timers of leases, and talks to clients
- *   catch_up/    compares state roots, and transfers the state to a member that is behind
+ *   catch_up/    compares state roots, and transfers the state to a lagging member
  *   members/     changes the key set, replaces a machine, and raises the feature level */
 #ifndef COORD_BFT_REPLICA_INNER_H
 #define COORD_BFT_REPLICA_INNER_H
@@ -26,20 +26,22 @@
 #include "libcoord/base/units.h"
 
 enum {
-    /* A link waits so long for its stream. At either bound, the oldest that waits is dropped. */
+    /* A link's reports wait this long for the client's stream. At either of the next two bounds,
+     * the oldest waiting link is dropped. */
     BACKLOG_MS = 10000,
     BACKLOGS_MAX = 16384,
     BACKLOGS_BYTES_MAX = 64 * 1024 * 1024,
     OWN_SIGNATURES_KEPT = 32,
-    LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096), /* never reached */
+    /* More than any read returns. */
+    LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096),
 };
 
 /* Keys of stored items. */
 enum {
     ITEM_RECORD = 1,
     ITEM_NO_LEASE_OVER = 15,
-    ITEM_EVIDENCE = 16, /* plus the member */
-    ITEM_BLOCKS = 1024, /* and above: undecided blocks */
+    ITEM_EVIDENCE = 16, /* plus the index of the accused member */
+    ITEM_BLOCKS = 1024, /* undecided blocks have this key and higher ones */
 };
 
 struct own_signature {
@@ -52,13 +54,13 @@ struct stored_block {
     struct bft_ref ref;
 };
 
-/* One write is under way at a time. */
+/* The server's writes. Only one is in progress at a time, and `next` collects the following one. */
 struct storing {
     struct effects next, writing;
-    bool next_agrees, writing_agrees; /* it has a write of coordd/byzantine/agreement */
+    bool next_agrees, writing_agrees; /* that write includes one of coordd/byzantine/agreement */
     bool is_key_set_unwritten;        /* a state fetched now could be ahead of the stored key set */
     uint64_t sequence, written_count;
-    int64_t retry_at_ns; /* of `writing`, which found no space; else NEVER_NS */
+    int64_t retry_at_ns; /* when to repeat `writing`, which found no space; otherwise NEVER_NS */
     uint64_t floor;
     struct stored_block *blocks; /* owned */
     size_t blocks_count;
@@ -75,19 +77,19 @@ struct caller {
     enum replica_stream_kind kind;
     char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
     uint32_t party;
-    struct served_link *link; /* from its first message on */
+    struct served_link *link; /* set from the stream's first message on */
     uint8_t tag[LINK_TAG_BYTES];
-    uint64_t waiting_count, waiting_bytes; /* of its inputs that are not applied */
+    uint64_t waiting_count, waiting_bytes; /* its inputs that are not applied yet */
 };
 
-/* Exists from when its Open or Attach arrives here, or is applied. */
+/* A link at this server. It exists from when its Open or Attach arrives here, or is applied. */
 struct served_link {
-    struct avl_node by_input, by_id; /* by_id: once it has begun */
+    struct avl_node by_input, by_id; /* in by_id only once the link has begun */
     struct list in_backlogs;         /* while it has no client */
     struct list in_news;
-    struct bft_hash input; /* of its Open or Attach */
+    struct bft_hash input; /* the hash of its Open or Attach */
     struct caller *client; /* NULL: its stream has not arrived */
-    uint64_t id, session;  /* 0: it has not begun, or was refused */
+    uint64_t id, session;  /* 0: the link has not begun, or was refused */
     uint64_t number, reported_number, reports_count;
     struct blob *reply; /* owned; for the next report */
     bool over;
@@ -111,13 +113,13 @@ struct status_room {
 };
 
 struct bft_replica {
-    struct engine engine; /* first */
+    struct engine engine; /* must be first */
     struct replica_config config;
     struct bft_replica_config bft_config;
-    uint32_t self; /* from 0 */
+    uint32_t self; /* this member's index, from 0 */
     const char *halt;
 
-    struct effects *out; /* of the step under way */
+    struct effects *out; /* the effects of the current step */
     int64_t now_ns, wall_ms;
 
     struct key_set key_set;
@@ -128,7 +130,7 @@ struct bft_replica {
     struct bft_effects owed;
     struct inputs *inputs;
     int64_t inputs_wake_at_ns;
-    uint32_t strangers; /* peers that were reported since their link was made */
+    uint32_t strangers; /* peers that view_tell_of_peer has logged since their link came up */
 
     struct state *state;
     struct state_output said;
@@ -151,9 +153,9 @@ struct bft_replica {
 
     struct link_host host;
     struct service service;
-    struct effects served; /* of a step of the service */
+    struct effects served; /* the effects of the service's current step */
     int64_t lease_note_at_ns;
-    bool no_lease_is_over; /* that item is stored, or will be */
+    bool no_lease_is_over; /* ITEM_NO_LEASE_OVER is stored, or about to be */
     struct kept_timers kept;
     struct links_here links;
 
@@ -176,15 +178,15 @@ static inline bool is_applying(const struct bft_replica *r)
 
 /* agreement.c */
 void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
-/* NULL, or why it cannot start. */
+/* Starts agreement from the stored votes. Returns NULL, or the reason why it cannot start. */
 const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
 void agreement_end(struct bft_replica *r);
-/* For a new r->key_set. The server attests to its waiting inputs again. */
+/* Restarts agreement for a new r->key_set. The server attests to its waiting inputs again. */
 void agreement_restart(struct bft_replica *r);
 void agreement_step(struct bft_replica *r, struct bft_event event);
 void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
 void agreement_log_read(struct bft_replica *r, const struct replica_event *e);
-/* When all that has arrived is read: sends receipts and proposes. */
+/* Sends receipts and proposes blocks. Call it when all input that has arrived has been read. */
 void agreement_end_round(struct bft_replica *r);
 int64_t agreement_wake_at(const struct bft_replica *r, bool round_has_ended);
 struct blob *frame_new(const struct bft_replica *r, enum bft_frame_kind kind, struct slice body);
@@ -195,15 +197,15 @@ void frame_send(struct bft_replica *r, uint32_t members, enum bft_frame_kind kin
 void storing_init(struct bft_replica *r, const struct replica_durable *durable);
 void storing_release(struct bft_replica *r);
 void storing_remember_block(struct bft_replica *r, uint64_t key, const struct bft_ref *ref);
-/* Joins the next write. Takes a reference of its own; NULL deletes the item. */
+/* Adds an item to the next write, with its own reference to `bytes`. NULL deletes the item. */
 void storing_item(struct bft_replica *r, uint64_t key, struct blob *bytes);
-/* A change of that item is not durable yet. */
+/* True if a change of the item is not durable yet. */
 bool storing_is_pending(const struct bft_replica *r, uint64_t key);
-/* The member_record joins the next write. Takes the reference over. */
+/* Adds the member_record to the next write, and takes over the caller's reference. */
 void storing_level(struct bft_replica *r, uint32_t level, struct blob *record);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
-void storing_cut(struct bft_replica *r, uint64_t floor); /* unless the log begins later */
-void storing_forget_votes(struct bft_replica *r);        /* with their blocks and the evidence */
+void storing_cut(struct bft_replica *r, uint64_t floor);              /* raises the log's floor */
+void storing_forget_votes(struct bft_replica *r); /* also deletes blocks and evidence */
 void storing_event(struct bft_replica *r, const struct replica_event *e);
 void storing_step(struct bft_replica *r);
 enum shortage storing_shortage(const struct bft_replica *r);
@@ -211,11 +213,13 @@ int64_t storing_wake_at(const struct bft_replica *r);
 
 /* apply.c */
 void apply_time(struct bft_replica *r, uint64_t time_ms);
-/* The next input or request of r->applying. False: there is none. */
+/* Applies the next input or request of r->applying. Returns false if none is left. */
 bool apply_next(struct bft_replica *r);
-/* False: it is damaged, or not the next. */
+/* Applies a log entry, or queues it to be applied. Returns false if it is damaged, or not the next
+ * one. */
 bool apply_entry(struct bft_replica *r, const struct log_entry *entry);
-/* In r->arena; NULL if the bytes are malformed, or have a string that is not text. */
+/* Decodes a message into r->arena. Returns NULL if the bytes are malformed, or have a string that
+ * is not text. */
 void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type,
                    struct slice bytes);
 
@@ -224,18 +228,21 @@ void serving_init(struct bft_replica *r);
 /* Closes all streams. serving_init may follow, for another state. */
 void serving_release(struct bft_replica *r);
 void serving_begin(struct bft_replica *r);
-/* Calls of the service stand between these two. */
+/* Every call of the service must be made between serving_enter and serving_leave. */
 void serving_enter(struct bft_replica *r);
 void serving_leave(struct bft_replica *r);
-/* In place of serving_leave, with the stream LINK_STREAM open: appends what that was sent. */
+/* Replaces serving_leave while the stream LINK_STREAM is open, and appends that stream's output to
+ * `reply`. */
 void serving_leave_direct(struct bft_replica *r, struct buffer *reply);
 void serving_forget(struct bft_replica *r, uint64_t stream);
-/* Attests to an input of its own, if there is room. The caller repeats it while it is due. */
+/* Attests to an input that this server made, if there is room. The caller repeats the call while
+ * the input is due. */
 void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
 
 /* lease_note.c */
-/* True: the server may attest to the end of a lease now. */
+/* Returns true if the server may attest to the end of a lease now. Otherwise the stored note that
+ * it has attested to none is still being deleted. */
 bool lease_note_withdraw(struct bft_replica *r);
 void lease_note_tick(struct bft_replica *r);
 
@@ -248,17 +255,18 @@ void clients_send(struct bft_replica *r, const struct caller *c, const ProtobufC
 void clients_confirmed(struct caller *c);
 
 /* reports.c */
-/* The client's Open or Attach has arrived. False: the link has begun already, or is another
- * client's, and the client may be closed. */
+/* Joins the client to the link of its Open or Attach, whose hash is `input`. Returns false if the
+ * link has begun already or is another client's; the client may then have been closed. */
 bool reports_join(struct bft_replica *r, struct caller *c, const struct bft_hash *input);
-/* The same input is applied. False: this server has its link already. */
+/* Begins the link when its Open or Attach is applied. Returns false if this server has begun it
+ * already. */
 bool reports_begin(struct bft_replica *r, const struct bft_hash *input, uint64_t id);
 /* These four ignore a link that this server lacks. */
 void reports_set_session(struct bft_replica *r, uint64_t id, uint64_t session);
 void reports_confirm(struct bft_replica *r, uint64_t id, uint64_t number);
 void reports_add(struct bft_replica *r, uint64_t id, struct blob *reply);
 void reports_end(struct bft_replica *r, uint64_t id, const char *why);
-/* Sends one link its last report of the block. False: all have theirs. */
+/* Sends one link its last report of the block. Returns false if no link is left that needs one. */
 bool reports_send_last(struct bft_replica *r);
 void reports_expire(struct bft_replica *r);
 void reports_drop(struct bft_replica *r, struct served_link *l);
@@ -269,7 +277,7 @@ void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes
 /* view.c */
 Coord__V1__ByzantineStatus *view_status(void *replica);
 void view_tell_changes(struct bft_replica *r);
-/* Once for each link, so that a liar cannot fill the log. */
+/* Logs a note about a peer, only once for each link, so that a liar cannot fill the log. */
 void view_tell_of_peer(struct bft_replica *r, uint32_t member, const char *text);
 
 #endif

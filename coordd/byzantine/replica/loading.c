@@ -1,4 +1,5 @@
-/* loading.c - a server's life: the checkpoint first, then the log, then its votes. */
+/* loading.c - creates and frees a server, and loads its checkpoint, then its log, then its
+ * votes. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
@@ -6,7 +7,8 @@
 
 /* ---- key sets ---- */
 
-/* Enough to decode the log; reconfiguration_loaded sets the key set of the votes. */
+/* Takes the state's key set, which is enough to decode the log. reconfiguration_loaded later sets
+ * the key set of the votes. */
 static bool adopt_key_set(struct bft_replica *r)
 {
     struct key_set key_set;
@@ -17,7 +19,7 @@ static bool adopt_key_set(struct bft_replica *r)
     return true;
 }
 
-/* Without a checkpoint, the state is that of a new cell. */
+/* Gives the state the founders' key set, unless a checkpoint has been loaded. */
 static void found_unless_loaded(struct bft_replica *r)
 {
     const struct bft_crypto *crypto = &r->bft_config.crypto;
@@ -176,7 +178,7 @@ enum err bft_replica_load_checkpoint_end(struct engine *e)
         return ERR_INVALID;
     checkpoint_loaded(&r->snapshots, &r->loading);
     r->applied = r->loading.slot;
-    ending_keep_root(r); /* a fetched state is durable before its root */
+    ending_keep_root(r); /* a fetched state's root may not be stored yet */
     roots_remember(r);
     return ERR_OK;
 }
@@ -198,7 +200,7 @@ static void remember_block(struct bft_replica *r, const struct stored_item *item
     struct bft_message m;
 
     if (!bft_decode(&r->signing, &r->arena, blob_slice(item->bytes), &m))
-        return; /* bft_new refuses it */
+        return; /* bft_new will refuse it */
     if (m.kind == BFT_MESSAGE_PROPOSE)
         storing_remember_block(r, item->key, &m.propose.ref);
     bft_message_release(&m);

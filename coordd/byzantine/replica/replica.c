@@ -50,7 +50,8 @@ static void dispatch(struct bft_replica *r, const struct replica_event *e)
             storing_event(r, e);
         break;
     case REPLICA_EVENT_STREAM_MESSAGE:
-        /* It reads the clock: a receipt must not be older than its input. */
+        /* Let agreement read the clock first, because a receipt must not be older than its
+         * input. */
         agreement_step(r, (struct bft_event){.kind = BFT_EVENT_TIME});
         /* fall through */
     case REPLICA_EVENT_STREAM_OPENED:
@@ -91,7 +92,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
         storing_step(r);
     view_tell_changes(r);
     out->wake_at_ns = ns_min(agreement_wake_at(r, ends_round), storing_wake_at(r));
-    if (is_serving(r)) /* else no round would step the service and move its time on */
+    if (is_serving(r)) /* otherwise the service's deadline never advances */
         out->wake_at_ns = ns_min(out->wake_at_ns, r->service.wake_at_ns);
     if (budget_end_step(&r->checkpoint_budget) || r->blocks.count > 0)
         out->wake_at_ns = r->now_ns;

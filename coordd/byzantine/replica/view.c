@@ -4,7 +4,8 @@
 
 enum { SILENT_MS = 2000 };
 
-/* With this server. A link to a frozen peer can stay up. */
+/* Returns the mask of this server and the linked peers that it has heard recently. A link alone
+ * proves nothing, because a link to a frozen peer can stay up. */
 static uint32_t alive_members(const struct bft_replica *r)
 {
     return r->bft == NULL
@@ -24,13 +25,15 @@ static const char *role_of(const struct bft_replica *r, const struct bft_status 
     return bft_leader_of(s->view) == r->self ? "leader" : "follower";
 }
 
-/* A suspicion does not count: it lasts for the whole view, and its member goes on serving. */
+/* True if the server serves, its view is open, and it hears a quorum. A suspicion does not matter,
+ * because it lasts for the whole view and the member keeps serving. */
 static bool is_led(const struct bft_replica *r, const struct bft_status *s)
 {
     return is_serving(r) && is_open(s) && bft_count(alive_members(r)) >= BFT_QUORUM;
 }
 
-/* The highest slot that two others have logged, so that a liar cannot make a member unready. */
+/* Returns the highest slot that two other members have logged. Two are needed so that a liar cannot
+ * make this member unready. */
 static uint64_t logged_by_two(const struct bft_replica *r)
 {
     uint64_t first = 0, second = 0;
@@ -46,7 +49,8 @@ static uint64_t logged_by_two(const struct bft_replica *r)
     return second;
 }
 
-/* A peer has longer, because its word arrives only with its next message. */
+/* Records whether each member keeps up. A peer is allowed more time, because its progress arrives
+ * only with its next message. */
 static void note_paces(struct bft_replica *r, const struct bft_status *s)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {

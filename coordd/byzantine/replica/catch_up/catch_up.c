@@ -1,10 +1,10 @@
 /* catch_up.c - see catch_up.h. This file passes the messages on, and applies the server's own log
- * behind a fetched state. */
+ * after a fetched state. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
 
-enum { REPLAY_SLOTS_MAX = 256, REPLAY_BYTES_MAX = 256 * 1024 }; /* in one step */
+enum { REPLAY_SLOTS_MAX = 256, REPLAY_BYTES_MAX = 256 * 1024 }; /* limits for one step */
 
 /* ---- life ---- */
 
@@ -84,7 +84,8 @@ void catch_up_frame(struct bft_replica *r, uint32_t member, struct slice body)
 
 /* ---- the server's own log ---- */
 
-/* Under steady load, each read of the log would end behind the latest decision. */
+/* Keeps a newly decided block in memory. Otherwise, under steady load, each read of the log would
+ * end before the latest decision, and the server would never catch up. */
 void catch_up_decided(struct bft_replica *r, const struct bft_effect *e)
 {
     struct recent_block *recent = &r->catch_up.recent[e->ref.slot % RECENT_BLOCKS_MAX];

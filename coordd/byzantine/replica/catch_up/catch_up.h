@@ -6,7 +6,7 @@
  *      three equal ones (roots.c).
  *   2. It fetches a checkpoint of a slot within its own log, whose root three peers have given
  *      (fetching.c).
- *   3. It applies its own log behind that slot, and serves again (catch_up.c).
+ *   3. It applies its own log after that slot, and serves again (catch_up.c).
  *
  * Invariants: a stored state is never ahead of the stored record of votes. So a crash at any moment
  * leaves a state that the log continues, or a lost one. A server serves only when it has applied
@@ -26,17 +26,19 @@
 #include "coordd/state/byzantine/root.h"
 
 enum {
-    CONFIRMATIONS_MIN = 3,         /* one of three servers is honest */
-    ROOTS_KEPT = 65536,            /* of the last slots; older ones are forgotten */
-    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* slots before a checkpoint */
-    RECENT_BLOCKS_MAX = 32,        /* decided while the log is read; older ones are read too */
-    /* The low bits of an EFFECT_READ_LOG's token: a member whose FETCH it answers, or these. */
+    CONFIRMATIONS_MIN = 3,         /* at least one of three servers is honest */
+    ROOTS_KEPT = 65536,            /* the roots of this many latest slots are kept */
+    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* the log keeps at least this many slots before a checkpoint */
+    /* Blocks kept in memory while the log is replayed; older ones are read from the log. */
+    RECENT_BLOCKS_MAX = 32,
+    /* The low bits of an EFFECT_READ_LOG's token are the member whose FETCH it answers, or one of
+     * the TOKEN values. */
     TOKEN_KIND_BITS = 3,
     TOKEN_REPLAY = 5,
     TOKEN_TIP = 6,
 };
 
-/* What the peers say is the root of a slot. */
+/* The peers' answers to the question for a slot's root. */
 struct root_poll {
     uint64_t slot; /* 0: there is no poll */
     uint32_t answered;
@@ -47,32 +49,33 @@ struct root_poll {
 struct roots {
     struct lthash_crypto crypto;
     struct lthash_digest *kept; /* owned; ROOTS_KEPT, by slot modulo that */
-    uint64_t first, end;        /* the slots that were remembered without a gap; `end` is not */
+    /* Roots were remembered for the slots from `first` up to, but without, `end`. */
+    uint64_t first, end;
     struct root_poll comparison;
     int64_t compare_at_ns;
 };
 
-/* What a peer has said of its log. */
+/* A peer's answer about its log: the floor, and the last slot. */
 struct tip {
     uint64_t floor, slot;
-    struct blob *entry; /* owned; of `slot`, with its proof; or NULL */
+    struct blob *entry; /* owned; the entry of `slot`, with its proof; or NULL */
 };
 
 struct skipping {
     struct tip tips[BFT_MEMBERS];
-    uint32_t asked, reading; /* masks: who owes an answer, and who is owed one */
+    uint32_t asked, reading; /* masks of the peers that owe us an answer, and that we owe one */
     int64_t ask_at_ns;
 };
 
 struct fetching {
-    uint64_t needs; /* the lowest slot that it asks for */
+    uint64_t needs; /* the lowest slot of a state that this server can use */
     struct root_poll poll;
     struct blob *first; /* owned; the first chunk's message while its root is polled, or NULL */
-    struct lthash_digest root; /* confirmed */
-    struct lthash sum;         /* of the records that have arrived */
-    int64_t since_ns;          /* of the poll, and then of the transfer */
-    uint32_t unconfirmed;      /* a mask of sources whose slot had no three roots */
-    uint32_t doublings;        /* of the time that a source gets */
+    struct lthash_digest root; /* the root that three peers have confirmed */
+    struct lthash sum;         /* the hash of the records that have arrived */
+    int64_t since_ns;          /* when the poll began, and later when the transfer began */
+    uint32_t unconfirmed;      /* a mask of the sources whose slot got no root from three peers */
+    uint32_t doublings;        /* how often the time allowed to a source has doubled */
     uint64_t installed_count;
 };
 
@@ -85,34 +88,37 @@ struct catch_up {
     struct roots roots;
     struct skipping skipping;
     struct fetching fetching;
-    bool is_useless; /* the state is wrong, or the log behind it cannot be read */
+    bool is_useless; /* the state is wrong, or the log after it cannot be read */
     bool is_reading;
-    struct recent_block recent[RECENT_BLOCKS_MAX]; /* by slot modulo that */
+    struct recent_block recent[RECENT_BLOCKS_MAX]; /* indexed by slot modulo RECENT_BLOCKS_MAX */
 };
 
 /* catch_up.c */
 void catch_up_init(struct bft_replica *r);
 void catch_up_release(struct bft_replica *r);
-/* The log does not continue the state. Closes all streams. May be repeated. */
+/* Marks the state as lost, because the log does not continue it, and closes all streams. It may be
+ * called repeatedly. */
 void catch_up_lose(struct bft_replica *r);
-/* Only another server's state can help. */
+/* True if the state is lost and the server's own log cannot restore it. */
 bool catch_up_needs_state(const struct bft_replica *r);
 void catch_up_frame(struct bft_replica *r, uint32_t member, struct slice body);
-/* False: the read is one of coordd/byzantine/agreement. */
+/* Handles the result of a log read. Returns false if catch-up did not ask for it. */
 bool catch_up_log_read(struct bft_replica *r, const struct replica_event *e);
-void catch_up_decided(struct bft_replica *r, const struct bft_effect *e); /* while lost */
+void catch_up_decided(struct bft_replica *r, const struct bft_effect *e); /* only while r->lost */
 void catch_up_step(struct bft_replica *r);
 void catch_up_send(struct bft_replica *r, uint32_t members, const struct catch_up_message *m);
 
 /* roots.c */
 void roots_init(struct bft_replica *r);
-void roots_remember(struct bft_replica *r); /* whenever `applied` has changed */
-/* Borrowed until the next roots_remember. NULL: not applied yet, or forgotten. */
+void roots_remember(struct bft_replica *r); /* call it whenever `applied` has changed */
+/* Returns the root of a slot, borrowed until the next roots_remember. Returns NULL if the slot is
+ * not applied yet, or is forgotten. */
 const struct lthash_digest *roots_at(const struct bft_replica *r, uint64_t slot);
 void roots_answer(struct bft_replica *r, uint32_t member, uint64_t slot);
 void roots_compare(struct bft_replica *r);
 void root_poll_take(struct root_poll *p, uint32_t member, const struct catch_up_message *m);
-/* The root that three peers have given. Else it asks the others, and returns NULL. */
+/* Returns the root if three peers have given the same one. Otherwise it asks the peers that have
+ * not answered, and returns NULL. */
 const struct lthash_digest *root_poll_step(struct bft_replica *r, struct root_poll *p);
 
 /* skipping.c */
@@ -126,7 +132,8 @@ void skipping_step(struct bft_replica *r);
 void fetching_init(struct bft_replica *r);
 void fetching_begin(struct bft_replica *r);
 void fetching_take(struct bft_replica *r, uint32_t member, const struct catch_up_message *m);
-/* Before storing_event. True: the event was only about a transfer. */
+/* Handles a storage event before storing_event does. Returns true if the event concerned only a
+ * transfer. */
 bool fetching_event(struct bft_replica *r, const struct replica_event *e);
 void fetching_step(struct bft_replica *r);
 

@@ -8,13 +8,14 @@
 
 #include "libcoord/base/bytes.h"
 
-/* Sent. */
+/* These numbers are sent in messages. */
 enum catch_up_kind {
-    CATCH_UP_ASK_ROOT = 1, /* .slot. Who does not know its root is silent */
+    CATCH_UP_ASK_ROOT = 1, /* .slot; a peer that lacks that root does not answer */
     CATCH_UP_ROOT,         /* .slot; .bytes and .number are the root's hash and bytes */
-    CATCH_UP_ASK_TIP,      /* .slot is decided. Who still has the next one is silent */
-    CATCH_UP_TIP,          /* .slot is the log's floor, and .bytes its last entry */
-    CATCH_UP_ASK_CHUNK,    /* these two are a transfer_message; .bytes are its records */
+    /* .slot is the sender's decided slot; a peer that still has the next one does not answer */
+    CATCH_UP_ASK_TIP,
+    CATCH_UP_TIP,       /* .slot is the log's floor, and .bytes its last entry */
+    CATCH_UP_ASK_CHUNK, /* this and CHUNK are a transfer_message; .bytes are its records */
     CATCH_UP_CHUNK,
 };
 
@@ -27,7 +28,7 @@ struct catch_up_message {
 };
 
 void catch_up_encode(const struct catch_up_message *m, struct buffer *body);
-/* False: malformed. */
+/* Returns false if the body is malformed. */
 bool catch_up_decode(struct slice body, struct catch_up_message *ret);
 
 #endif

@@ -10,8 +10,8 @@
 
 enum {
     POLL_MS = 3000,
-    /* A source gets so long, and a millisecond for so many bytes that it has sent. Both times
-     * double whenever a source was too slow. */
+    /* A source is allowed GRACE_MS, plus a millisecond for each BYTES_PER_MS that it has sent. Both
+     * times double whenever a source was too slow. */
     GRACE_MS = 5000,
     BYTES_PER_MS = 1024,
     DOUBLINGS_MAX = 6,
@@ -56,8 +56,9 @@ static struct transfer_view view_of(const struct bft_replica *r)
 
 /* ---- attempts ---- */
 
-/* Of a recent slot, even peers that have restarted know the root. But a replaced machine has only
- * the state at the end of its key set, so every second attempt accepts that. */
+/* Sets the lowest slot to ask for. It prefers a recent slot, whose root even peers that have
+ * restarted know. But a replaced machine has only the state at the end of its key set, so every
+ * second attempt accepts that. */
 static void need_recent(struct bft_replica *r)
 {
     uint64_t logged = bft_status(r->bft).logged;
@@ -87,7 +88,8 @@ void fetching_begin(struct bft_replica *r)
 
 /* ---- chunks ---- */
 
-/* Of the source's metadata only the hash is kept, which the transfer checks. */
+/* Builds the checkpoint's metadata. Only the hash is taken from the source, and the transfer checks
+ * it. */
 static struct blob *about_of(const struct bft_replica *r, const struct catch_up_message *m)
 {
     struct checkpoint_about theirs, ours = {.slot = m->slot, .encoding = r->config.state_encoding};
@@ -118,7 +120,8 @@ static void pass_on(struct bft_replica *r, uint32_t peer, const struct catch_up_
     blob_unref(t.about);
 }
 
-/* The transfer refuses malformed records, and keys that do not rise. */
+/* Adds the chunk to the running hash, and returns false if the records cannot match the confirmed
+ * root. The transfer itself refuses malformed records, and keys that do not rise. */
 static bool fits_root(struct bft_replica *r, const struct catch_up_message *m)
 {
     const struct lthash_crypto *crypto = &r->catch_up.roots.crypto;
@@ -171,7 +174,8 @@ void fetching_take(struct bft_replica *r, uint32_t member, const struct catch_up
         take_chunk(r, m);
 }
 
-/* One liar must not make the server ask for ever newer checkpoints, which nobody has yet. */
+/* Gives up the source. A newer checkpoint is asked for only after two sources have failed, because
+ * one liar must not make the server ask for ever newer checkpoints that nobody has yet. */
 static void poll_failed(struct bft_replica *r)
 {
     struct fetching *f = &r->catch_up.fetching;
@@ -257,7 +261,7 @@ void fetching_step(struct bft_replica *r)
     transfer_expire(&r->snapshots);
     if (!catch_up_needs_state(r) || r->storing.is_key_set_unwritten)
         return;
-    if (f->needs == 0) /* it has started without a state */
+    if (f->needs == 0) /* the server has started without a state */
         need_recent(r);
     if (in->phase == TRANSFER_ARRIVED) {
         if (in->slot >= r->storing.floor)

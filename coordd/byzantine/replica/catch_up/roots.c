@@ -1,4 +1,5 @@
-/* roots.c - the roots of a server's last states, and what its peers say of them. */
+/* roots.c - remembers the roots of the server's latest states, and compares them with its
+ * peers'. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
@@ -6,7 +7,7 @@ enum { COMPARE_EVERY_MS = 5000, ASK_AGAIN_MS = 250 };
 
 _Static_assert((int)LTHASH_DIGEST_BYTES == (int)BFT_HASH_BYTES, "both are SHA-256");
 
-/* ---- its own ---- */
+/* ---- this server's roots ---- */
 
 static void hash(void *context, struct slice text, uint8_t *ret)
 {
@@ -68,7 +69,7 @@ void roots_answer(struct bft_replica *r, uint32_t member, uint64_t slot)
                                                  .bytes = slice_of(root->hash, sizeof root->hash)});
 }
 
-/* ---- the peers' ---- */
+/* ---- the peers' roots ---- */
 
 void root_poll_take(struct root_poll *p, uint32_t member, const struct catch_up_message *m)
 {

@@ -6,11 +6,11 @@
  * of a key set, and no honest server logs such a block. */
 #include "coordd/byzantine/replica/inner.h"
 
-enum { ASK_EVERY_MS = 300 }; /* while three peers are ahead */
+enum { ASK_EVERY_MS = 300 }; /* the interval of ASK_TIP while three peers are ahead */
 
 /* ---- the server that is ahead ---- */
 
-/* The last entry of a log always has its own proof. */
+/* The answer has the log's last entry, which always has its own proof. */
 void skipping_answer(struct bft_replica *r, uint32_t member, uint64_t decided)
 {
     struct skipping *s = &r->catch_up.skipping;
@@ -35,9 +35,9 @@ void skipping_read(struct bft_replica *r, uint32_t member, const struct replica_
     catch_up_send(r, 1u << member, &m);
 }
 
-/* ---- the server that is behind ---- */
+/* ---- the server that lags ---- */
 
-/* 0 unless the entry proves that its own block is decided. */
+/* Returns the entry's slot if the entry proves that its own block is decided, and otherwise 0. */
 static uint64_t proven_slot(struct bft_replica *r, struct slice entry)
 {
     struct bft_message m;
@@ -73,7 +73,7 @@ void skipping_forget(struct bft_replica *r)
     *s = (struct skipping){.reading = s->reading, .ask_at_ns = r->now_ns + ms_to_ns(ASK_EVERY_MS)};
 }
 
-/* The highest tip that three have reached who have cut their logs; or NULL. */
+/* Returns the highest tip that three peers with cut logs have reached, or NULL. */
 static const struct tip *choose(const struct skipping *s, uint64_t decided)
 {
     const struct tip *best = NULL;
@@ -89,7 +89,7 @@ static const struct tip *choose(const struct skipping *s, uint64_t decided)
     return best;
 }
 
-/* The floor is written first, so that the next entry continues the log. */
+/* Continues at the tip. The floor is written first, so that the next entry continues the log. */
 static void skip(struct bft_replica *r, const struct tip *tip)
 {
     effects_note(r->out, NOTE_WARNING, tip->slot,
@@ -102,8 +102,8 @@ static void skip(struct bft_replica *r, const struct tip *tip)
     skipping_forget(r);
 }
 
-/* It chooses at the end of a round, so that a liar gains nothing by answering first. A new key set
- * begins behind all tips of the old one. */
+/* The tip is chosen only when the time for answers is over, so that a liar gains nothing by
+ * answering first. A new key set begins after all tips of the old one. */
 void skipping_step(struct bft_replica *r)
 {
     struct skipping *s = &r->catch_up.skipping;

@@ -161,7 +161,8 @@ void body_release(struct body *b)
     arena_release(&b->memory);
 }
 
-/* A leader can add any old receipt to a block, but not one that names this input. */
+/* Only receipts that name this input count, because a leader can add any other old receipt to a
+ * block. */
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input)
 {
     uint32_t members[SHORTAGE_MEMORY + 1] = {0};

@@ -9,13 +9,16 @@
 
 enum {
     INPUT_RECEIPTS_MIN = 3,
-    INPUT_BYTES_MAX = BFT_BODY_BYTES_MAX - 64 * 1024, /* its receipts fit beside it */
+    /* Leaves room in a body for the input's receipts. */
+    INPUT_BYTES_MAX = BFT_BODY_BYTES_MAX - 64 * 1024,
     RECEIPT_HASHES_MAX = 128,
-    RECEIPT_BYTES_MAX = RECEIPT_HASHES_MAX * BFT_HASH_BYTES + 128, /* encoded */
-    BODY_INPUTS_MAX = 1024, /* a body with more, or more receipts, is malformed */
+    /* The size of an encoded receipt. */
+    RECEIPT_BYTES_MAX = RECEIPT_HASHES_MAX * BFT_HASH_BYTES + 128,
+    BODY_INPUTS_MAX = 1024, /* a body with more inputs, or more receipts, is malformed */
     BODY_RECEIPTS_MAX = 256,
-    /* A block's further inputs are skipped once it has done so much work (apply.c). A leader closes
-     * its block at so many inputs and requests, which usually do less. */
+    /* Once a block has done BLOCK_WORK_MAX units of work, its further inputs are skipped (apply.c).
+     * A leader closes its block at BLOCK_REQUESTS_PLANNED inputs and requests, which usually do
+     * less. */
     BLOCK_WORK_MAX = 8192,
     BLOCK_REQUESTS_PLANNED = BLOCK_WORK_MAX / 4,
     INPUT_PARTIES = 1024, /* principals whose hashes collide are one party */
@@ -23,24 +26,25 @@ enum {
 };
 
 struct input_class {
-    uint32_t receipts, among; /* it needs so many of the members in this mask */
-    uint64_t stream, number;  /* a stream's inputs are applied in the order of their numbers */
-    uint32_t party;           /* below INPUT_PARTIES: whose share of the blocks it uses */
-    uint32_t requests;        /* at most so many are in it */
-    uint64_t view;            /* only a block of this view may have it; 0: any */
+    /* The input needs `receipts` receipts from the members in the mask `among`. */
+    uint32_t receipts, among;
+    uint64_t stream, number; /* a stream's inputs are applied in the order of their numbers */
+    uint32_t party;          /* the party whose share of the blocks it uses; below INPUT_PARTIES */
+    uint32_t requests;       /* an upper bound on the requests in the input */
+    uint64_t view;           /* only a block of this view may contain the input; 0: any */
 };
 
-/* Reads the input alone, never the state. False: it is malformed. */
+/* Classifies an input by its bytes alone, never by the state. Returns false if it is malformed. */
 typedef bool input_classify(struct slice input, struct input_class *ret);
 
-/* What a member lacks when it signs. Stored and sent. */
+/* The resource that a member lacks when it signs a receipt. The numbers are stored and sent. */
 enum shortage { SHORTAGE_NONE, SHORTAGE_DISK, SHORTAGE_MEMORY };
 
 struct receipt {
     uint32_t member;
     enum shortage shortage;
     uint64_t applied, wall_ms;
-    struct slice hashes; /* borrowed; rising */
+    struct slice hashes; /* borrowed; the inputs' hashes, in ascending order */
     struct bft_signature signature;
 };
 
@@ -54,15 +58,15 @@ struct body {
     uint32_t inputs_count, receipts_count;
     struct slice *inputs;
     struct receipt *receipts;
-    struct arena memory; /* of a decoded body; holds all that it points to */
+    struct arena memory; /* in a decoded body, it holds all that the body points to */
 };
 
 struct blob *body_encode(const struct body *b);
-/* Checks bounds and no signature. If true, body_release must follow. */
+/* Decodes a body. It checks bounds, but no signature. After a success, call body_release. */
 bool body_decode(struct slice bytes, struct body *ret);
 void body_release(struct body *b);
-/* What at least two of the input's signers lack. So one liar can neither cause a shortage, nor
- * hide one that all others have. */
+/* Returns the shortage that at least two of the input's signers report. So one liar can neither
+ * cause a shortage, nor hide one that all others have. */
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input);
 
 /* For bft_functions.valid: every receipt is genuine and no later than the block, and every input

@@ -7,7 +7,7 @@
 
 enum {
     INPUT_FRAME_BYTES = 8,
-    /* So many bytes take as much of a block as one request. */
+    /* In the fair queue, this many bytes cost as much as one request. */
     REQUEST_COST_BYTES = BFT_BODY_BYTES_MAX / BLOCK_REQUESTS_PLANNED,
 };
 
@@ -53,7 +53,8 @@ void draft_add(struct draft *d, const struct entry *e, uint32_t members, uint32_
 
 /* ---- blocks ---- */
 
-/* An input may follow its predecessor into the log without waiting for it to be applied. */
+/* True if the input is its stream's next, or its predecessor has been proposed. It need not wait
+ * until that one is applied. */
 static bool is_next(const struct inputs *p, const struct entry *e, uint64_t next)
 {
     struct input_class before = {.stream = e->class.stream, .number = e->class.number - 1};
@@ -71,7 +72,7 @@ static int by_place(const void *key, const struct avl_node *node)
     return (a->ticket > b->ticket) - (a->ticket < b->ticket);
 }
 
-/* It keeps that place, also if a block skips it. */
+/* Gives the input its place in the fair queue. It keeps that place even if a block skips it. */
 static void give_place(struct inputs *p, struct entry *e)
 {
     uint64_t *finish = &p->finishes[e->class.party];
@@ -104,7 +105,8 @@ static void consider(struct inputs *p, struct avl *queue, struct entry *e)
     (void)avl_insert(queue, &e->by_place, e, by_place);
 }
 
-/* Of two inputs with one number, the first is proposed. */
+/* Moves the input from the queue into the draft, and queues its successors. Of two inputs with the
+ * same number, only the first is proposed. */
 static void take(struct inputs *p, struct avl *queue, struct entry *e)
 {
     avl_remove(queue, &e->by_place);
@@ -122,7 +124,7 @@ static void take(struct inputs *p, struct avl *queue, struct entry *e)
     }
 }
 
-/* True: it is full. */
+/* Fills the draft from the queue. Returns true if the draft is full. */
 static bool fill_draft(struct inputs *p)
 {
     struct avl queue = AVL_INIT;

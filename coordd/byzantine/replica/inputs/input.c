@@ -74,7 +74,7 @@ static void take_bytes(struct reader *r, uint8_t *to, size_t length)
         memcpy(to, bytes.data, length);
 }
 
-/* False if a field is invalid; the reader tells whether one was missing. */
+/* Returns false if a field is invalid. A missing field shows in the reader. */
 static bool take_fields(struct reader *r, struct input *in)
 {
     const char *why;
@@ -146,7 +146,8 @@ bool input_decode(struct slice bytes, struct input *ret)
 
 /* ---- classes ---- */
 
-/* A client can choose any hash by its tag. So the streams of different parties never collide. */
+/* A client can reach any hash by choosing its tag. So the party is part of the id, and the streams
+ * of different parties never collide. */
 static uint64_t stream_of(uint32_t party, struct slice name)
 {
     _Static_assert((INPUT_PARTIES & (INPUT_PARTIES - 1)) == 0, "the party has the low bits");
@@ -185,7 +186,7 @@ bool input_class_of(struct slice input, struct input_class *ret)
                                 .stream = stream_of(PARTY_OF_SERVERS, input),
                                 .party = PARTY_OF_SERVERS,
                                 .view = in.view};
-    if (in.kind == INPUT_REPLACE) { /* so no member is ever two key sets behind */
+    if (in.kind == INPUT_REPLACE) { /* so no member ever lags by two key sets */
         ret->receipts = BFT_MEMBERS - 1;
         ret->among &= ~(1u << in.member);
     }
@@ -196,7 +197,8 @@ bool input_class_of(struct slice input, struct input_class *ret)
 
 /* ---- turns ---- */
 
-/* Against replays, the signers of its receipts must have seen the session's latest link. */
+/* Returns the turn of an Open or Attach. To prevent replays, the signers of its receipts must have
+ * seen the session's latest link. */
 static struct input_turn turn_to_begin(const struct state *s, const struct state_link *latest)
 {
     uint64_t id = latest != NULL ? latest->id : state_links_floor(s);

@@ -21,15 +21,16 @@
 #include "coordd/state/byzantine/links.h"
 
 enum {
-    INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer one ends its link */
-    INPUT_REQUESTS_MAX = 16384,            /* likewise; an input is applied whole */
+    INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer request ends its link */
+    /* A message with more requests ends its link, because an input is applied as a whole. */
+    INPUT_REQUESTS_MAX = 16384,
     INPUT_PRINCIPAL_BYTES_MAX = 255,
     /* Four, so that an honest server that has attested to an OVER is among any four that answer a
      * Beat. */
     INPUT_OVER_RECEIPTS = 4,
 };
 
-/* Stored and sent. */
+/* These numbers are stored and sent. */
 enum input_kind {
     INPUT_OPEN = 1,
     INPUT_ATTACH = 2,
@@ -43,7 +44,7 @@ enum input_kind {
 
 enum { INPUT_IN_VIEW = 128 }; /* no kind has this number */
 
-/* The slices are borrowed. */
+/* A decoded input. Its slices are borrowed. */
 struct input {
     enum input_kind kind;
     uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
@@ -56,27 +57,28 @@ struct input {
 };
 
 void input_encode(const struct input *in, struct buffer *bytes);
-/* Does not look into the request. */
+/* Decodes an input, but does not parse its request. Returns false if it is malformed. */
 bool input_decode(struct slice bytes, struct input *ret);
 
-/* By the kind alone. */
+/* True if the input's first byte marks it as a REPLACE. */
 static inline bool input_replaces(struct slice bytes)
 {
     return bytes.length > 0 && (bytes.data[0] == INPUT_REPLACE || bytes.data[0] == INPUT_IN_VIEW);
 }
 
-/* A link is named by the place of its Open or Attach in the log. */
+/* Returns a link's id, which is the position of its Open or Attach in the log. */
 static inline uint64_t input_link_id(uint64_t slot, uint32_t index)
 {
     return slot * BODY_INPUTS_MAX + index;
 }
 
-/* For struct input_class. All inputs of a party with one tag are one stream. */
+/* Returns input_class.stream. All inputs of a party with the same tag form one stream. */
 uint64_t input_stream_of(uint32_t party, const uint8_t tag[LINK_TAG_BYTES]);
 uint32_t input_party_of(struct slice principal);
 input_classify input_class_of;
 
-/* The input is to be applied if its class has the number `next`. `applied` is the state's slot. */
+/* Returns what the state says of the input. The input is to be applied if its number equals the
+ * result's `next`. `applied` is the state's slot. */
 struct input_turn input_turn_of(const struct state *s, uint64_t applied, const struct input *in);
 
 #endif

@@ -56,7 +56,8 @@ static bool make_room_for_offer(struct inputs *p, const struct bft_hash *hash)
     return true;
 }
 
-/* The next turn begins behind the last offer of this one. */
+/* Ends the turn of the current offers if its time is over. The next turn begins after the hash of
+ * the last of them. */
 static void end_turn(struct inputs *p)
 {
     if (p->now_ns < p->turn_ends_ns)
@@ -68,7 +69,8 @@ static void end_turn(struct inputs *p)
         pool_let_go(p, last_offer(p), p->self);
 }
 
-/* The receipt goes without the input's bytes, so it asks for none in return. */
+/* Attests to an offer that has no place here, if a peer has sent it. The receipt goes without the
+ * input's bytes, so it does not ask for a receipt in return. */
 static void second(struct inputs *p, struct entry *e)
 {
     if (e == NULL || !e->asked)
@@ -182,7 +184,8 @@ void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped
 
 /* ---- the step ---- */
 
-/* What bft forwards to the leader is a body with this one input. */
+/* Starts the leader's timer for the input, once it has enough usable receipts. bft forwards a body
+ * with this one input to the leader. */
 static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint64_t wall_ms)
 {
     uint32_t members = pool_portable_receipts(p, e, applied_min, wall_ms + TIMED_AHEAD_MS);
@@ -190,7 +193,7 @@ static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint6
 
     if (e->key != 0 && bft_count(pool_portable_receipts(
                            p, e, applied_min, pool_usable_until_ms(p))) < e->class.receipts) {
-        bft_settle(p->bft, e->key); /* its receipts have become too old, or lie ahead */
+        bft_settle(p->bft, e->key); /* its receipts are too old, or in the future */
         e->key = 0;
     }
     if (e->key != 0 || bft_count(members) < e->class.receipts)

@@ -15,21 +15,24 @@
 #include "coordd/byzantine/replica/inputs/body.h"
 
 enum {
-    /* Limits for each member. At one, a peer loses its oldest input, and inputs_receive refuses. */
+    /* The limits on the inputs that each member holds. At a limit, a peer's oldest input is
+     * dropped, and inputs_receive refuses further inputs of this member. */
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
-    INPUTS_OWN_MS = 10000,    /* an input is dropped then, unless its client has repeated it */
-    INPUTS_PEER_MS = 3000,    /* the same for a peer's holding */
+    /* This member stops holding an input after this long, unless its client has repeated it. */
+    INPUTS_OWN_MS = 10000,
+    INPUTS_PEER_MS = 3000,    /* a peer's hold on an input ends after this long */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
-    INPUTS_TURN_MS = 750,     /* likewise; two round trips are added */
+    INPUTS_TURN_MS = 750,     /* the length of a turn of offers, plus two round trips */
     /* Timers for the leader run only for this many ready inputs, the oldest ones. */
     INPUTS_TIMED_MAX = 256,
-    /* A longer input reaches a leader that lacks it only by bft_await. */
+    /* A longer input is not sent with its receipt. A leader that lacks it gets it only through
+     * bft_await. */
     INPUT_RELAYED_BYTES_MAX = 1024,
     RECEIPT_AHEAD_MS = 5000, /* a receipt further ahead of wall time is ignored */
 };
 
-/* What the applied state says of an input. */
+/* The applied state's conditions on an input. */
 struct input_turn {
     uint64_t next;        /* the number of its stream's next input; lower ones are spent */
     uint64_t applied_min; /* only receipts of members that had applied this slot count */
@@ -39,7 +42,7 @@ struct inputs_host {
     void *context; /* borrowed */
     input_classify *classify;
     struct input_turn (*turn)(void *context, struct slice input, const struct input_class *class);
-    /* The bytes are borrowed, and are for inputs_take at these members. */
+    /* Sends `bytes`, which are borrowed, to these members, who pass them to inputs_take. */
     void (*send)(void *context, uint32_t members, struct blob *bytes);
 };
 
@@ -54,15 +57,15 @@ enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
 /* Takes an input from a client. The member will attest to it. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
-/* The same for a short input that the member makes, and repeats while it is due. Offers and
- * clients' inputs do not take each other's places. While more than INPUTS_OFFERED_MAX are due, they
- * take turns in the order of their hashes. One without a place still gets a receipt whenever a peer
- * has sent it. So a place at one honest member is enough, and offers that never get their receipts
- * block no others. */
+/* Like inputs_receive, for a short input that the member makes itself and repeats while it is due.
+ * Offers and clients' inputs have separate limits. While more than INPUTS_OFFERED_MAX are due, they
+ * take turns in the order of their hashes. An offer without a place still gets a receipt whenever a
+ * peer has sent it. So a place at one honest member is enough, and offers that never get their
+ * receipts block no others. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
-/* In place of INPUTS_OFFERED_MAX, so that a simulation reaches the bound. At least 1. */
+/* Replaces INPUTS_OFFERED_MAX, so that a simulation reaches the bound. `most` is at least 1. */
 void inputs_limit_offers(struct inputs *p, size_t most);
-/* Receives what the member attests to in `old`, which is of the key set before. */
+/* Takes over the inputs that the member holds in `old`, which belongs to the previous key set. */
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
 /* The member's next receipts carry this value. */
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
@@ -70,20 +73,23 @@ void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 void inputs_withdraw(struct inputs *p, uint64_t stream);
 /* The input is in a decided block. Its timer for the leader stops until the block is applied. */
 void inputs_decided(struct inputs *p, const struct bft_hash *input);
-/* The input was in an applied block. If that skipped it, it may be proposed again. */
+/* Reports that the input was in an applied block. If the block skipped it, it may be proposed
+ * again. */
 void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped);
-/* What a peer's inputs_host.send sent, or the bytes of BFT_EFFECT_FORWARDED. */
+/* Takes the bytes that a peer's inputs_host.send has sent, or those of a BFT_EFFECT_FORWARDED. */
 void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns);
-/* After the calls above, after applying, and at the time that it returns. A step of bft that
- * follows within 50 ms sees the new waiting inputs in time. */
+/* Sends the receipts that are due, and returns when to call it again. Also call it after the
+ * functions above, and after applying a block. A step of bft that follows within 50 ms sees the new
+ * waiting inputs in time. */
 int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
 
-/* While bft may propose: the next body, or NULL. *ret_time_ms goes into BFT_EVENT_PROPOSE. */
+/* Returns the next body to propose, or NULL. Call it while bft may propose, and pass *ret_time_ms
+ * in BFT_EVENT_PROPOSE. */
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
 /* Whether inputs_step has a receipt to send, or an input has become ready. */
 bool inputs_have_news(const struct inputs *p);
-/* The members whose receipt a waiting input still needs, as a mask. */
+/* Returns the mask of the members whose receipt for a waiting input has not arrived. */
 uint32_t inputs_lacking(const struct inputs *p, const struct bft_hash *input);
 size_t inputs_count(const struct inputs *p);
 

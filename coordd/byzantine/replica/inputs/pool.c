@@ -7,9 +7,9 @@
 
 enum {
     SWEEP_PAUSE_NS = 100000
-}; /* for each entry, so that sweeps take a fixed share of the time */
+}; /* the pause between sweeps for each entry, so that sweeps take a fixed share of the time */
 
-enum { FEW_INPUTS = 16 }; /* each further one allows a pause of 1 ms */
+enum { FEW_INPUTS = 16 }; /* each further waiting input allows a pause of 1 ms */
 
 /* ---- entries ---- */
 
@@ -133,7 +133,7 @@ bool pool_is_spent(const struct inputs *p, struct slice input, const struct inpu
     return class->number < p->host.turn(p->host.context, input, class).next;
 }
 
-/* Bytes count against every member that holds the input. */
+/* An input's bytes count against every member that holds it. */
 void pool_enforce_bounds(struct inputs *p)
 {
     for (uint32_t m = 0; m < BFT_MEMBERS; m++) {

@@ -12,42 +12,46 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 
-/* The leader is timed only by receipts that it accepts although its wall time differs. */
+/* A receipt starts the leader's timer only if it is at most this far ahead. The leader then accepts
+ * it even if its wall time differs. */
 enum { TIMED_AHEAD_MS = 2000 };
 
-/* A verified or own receipt, shared by the inputs that it names. */
+/* A verified receipt, or one of this member. The inputs that it names share it. */
 struct held_receipt {
     uint32_t references;
-    bool is_signed; /* else it is the own, and counts only in an own block */
+    /* Otherwise it is this member's, and counts only in blocks that this member proposes. */
+    bool is_signed;
     struct receipt receipt;
     uint8_t hashes[];
 };
 
 struct hold {
-    struct list in_member; /* the oldest first; points to itself if there is no hold */
+    /* In the member's holdings, oldest first; empty if the member does not hold the input. */
+    struct list in_member;
     struct entry *entry;
     int64_t since_ns;
 };
 
 struct entry {
     struct bft_hash hash;
-    struct avl_node by_hash, by_number; /* by_number: while `proposed` */
+    struct avl_node by_hash, by_number; /* in by_number only while `proposed` */
     struct avl_node by_offer;           /* while `offered` */
     struct list in_ready;
-    struct avl_node by_turn; /* likewise in `ready` */
+    struct avl_node by_turn; /* in inputs.turns while the entry is in inputs.ready */
     struct blob *bytes;      /* owned; NULL: only its hash is known */
     struct input_class class;
     struct held_receipt *held_receipts[BFT_MEMBERS]; /* references, or NULL */
     struct hold holds[BFT_MEMBERS];
     int64_t relay_at_ns, relay_pause_ms;
-    uint64_t key;             /* for bft_await; 0: not awaited */
+    uint64_t key;             /* its key in bft_await; 0: not awaited */
     uint64_t start, ticket;   /* its place in the leader's queue; ticket 0: it has none yet */
     struct avl_node by_place; /* during inputs_compose */
     bool proposed;
     bool decided;  /* its block waits to be applied */
-    uint64_t rank; /* while `offered`: how far its hash lies behind the start of the turn */
-    bool asked;    /* a peer has sent its bytes since the last own offer */
-    bool offered;  /* the own holding is of inputs_offer */
+    uint64_t rank; /* while `offered`: the distance of its hash from turn_start */
+    /* A peer has sent its bytes since this member last attested to it without a place. */
+    bool asked;
+    bool offered; /* this member holds it through inputs_offer */
 };
 
 struct holdings {
@@ -72,19 +76,21 @@ struct inputs {
     uint64_t applied, swept, last_key; /* swept: `applied` at the last search for spent inputs */
     enum shortage shortage;
     struct avl entries;
-    struct list ready; /* with bytes and enough receipts, in the order in which they got them */
-    struct avl turns;  /* the same, by stream, number and hash */
+    /* Entries with bytes and enough receipts, in the order in which they became ready. */
+    struct list ready;
+    struct avl turns; /* the entries of `ready`, by stream, number and hash */
     struct holdings held[BFT_MEMBERS];
     struct avl offers; /* by rank and hash */
     size_t offers_max;
-    uint64_t turn_start;       /* among the hashes */
+    uint64_t turn_start;       /* the hash value at which the current turn of offers begins */
     int64_t turn_ends_ns;      /* NEVER_NS: every offer has found a place */
     bool to_await, to_compose; /* something has changed since the last search of `ready` */
-    uint64_t view;             /* of `proposed` */
+    uint64_t view;             /* the view in which the entries of `proposed` were proposed */
     struct avl proposed;
-    uint64_t tickets_count, served;            /* served: the highest `start` that was applied */
-    uint64_t finishes[INPUT_PARTIES];          /* the earliest `start` of a party's next input */
-    struct bft_hash batch[RECEIPT_HASHES_MAX]; /* for the next own receipt; rising */
+    uint64_t tickets_count, served;   /* served: the highest `start` that was applied */
+    uint64_t finishes[INPUT_PARTIES]; /* the earliest `start` of a party's next input */
+    /* The hashes for this member's next receipt, ascending. */
+    struct bft_hash batch[RECEIPT_HASHES_MAX];
     uint32_t batch_count;
     bool batch_is_for_all;
     struct draft draft;
@@ -93,32 +99,36 @@ struct inputs {
 /* pool.c */
 avl_compare entry_by_number; /* the key is a struct input_class */
 bool entry_is_held(const struct entry *e, uint32_t member);
-/* The members whose receipt counts for the input, and is no later than this time. */
+/* Returns the mask of members whose receipt for the input has applied at least `applied_min`, and
+ * is no later than `until_ms`. */
 uint32_t entry_receipts(const struct entry *e, uint64_t applied_min, uint64_t until_ms);
-/* The same, of the receipts that count in any leader's block. */
+/* Like entry_receipts, but without this member's unsigned receipt, which counts only in its own
+ * blocks. */
 uint32_t pool_portable_receipts(const struct inputs *p, const struct entry *e, uint64_t applied_min,
                                 uint64_t until_ms);
-/* A block with a later receipt might get no votes. Clocks were set back since it was filed. */
+/* Returns the latest time that a usable receipt may have. A block with a later one might get no
+ * votes. Such a receipt exists only if the clocks were set back after it was stored. */
 uint64_t pool_usable_until_ms(const struct inputs *p);
 void held_receipt_unref(struct held_receipt *t);
 struct entry *pool_find(const struct inputs *p, const void *hash);
 struct entry *pool_find_or_add(struct inputs *p, const void *hash);
 void pool_hold(struct inputs *p, struct entry *e, uint32_t member);
-void pool_let_go(struct inputs *p, struct entry *e, uint32_t member); /* may drop it */
+void pool_let_go(struct inputs *p, struct entry *e, uint32_t member); /* may free the entry */
 void pool_drop(struct inputs *p, struct entry *e);
 void pool_fill(struct inputs *p, struct entry *e, struct slice input,
                const struct input_class *class);
-void pool_judge(struct inputs *p, struct entry *e); /* after it has got a receipt */
+void pool_judge(struct inputs *p, struct entry *e); /* call it after a receipt was added */
 bool pool_is_spent(const struct inputs *p, struct slice input, const struct input_class *class);
 struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e);
-/* Between two receipts, relays or blocks. Each costs every member signatures, so a crowd in a slow
- * cell gets fewer and larger ones. It is 0 while few inputs wait. */
+/* Returns the pause between two receipts, relays or blocks. Each of them costs every member
+ * signatures, so many clients in a slow cell get fewer and larger ones. The pause is 0 while few
+ * inputs wait. */
 int64_t pool_pause_ns(const struct inputs *p);
 void pool_enforce_bounds(struct inputs *p);
 void pool_expire(struct inputs *p);
 
 /* receipts.c */
-void receipts_add(struct inputs *p, const struct bft_hash *hash); /* to the batch */
+void receipts_add(struct inputs *p, const struct bft_hash *hash); /* adds to p->batch */
 void receipts_tell_leader(struct inputs *p);
 void receipts_relay(struct inputs *p);
 

@@ -33,7 +33,8 @@ static bool has_enough(const struct inputs *p, const struct entry *e)
            e->class.receipts;
 }
 
-/* Only such a receipt is worth the check of its signature. */
+/* True if the receipt adds something for an input that lacks receipts. Only then is its signature
+ * worth verifying. */
 static bool is_needed(const struct inputs *p, const struct receipt *w)
 {
     for (size_t at = 0; at < w->hashes.length; at += BFT_HASH_BYTES) {
@@ -91,7 +92,8 @@ void inputs_set_shortage(struct inputs *p, enum shortage shortage)
     p->shortage = shortage;
 }
 
-/* Signs the batch, and sends it with the inputs of the draft. The leader signs none for itself. */
+/* Signs a receipt for the batch, and sends it with the inputs of the draft. A receipt that the
+ * leader makes only for itself is not signed. */
 static void attest(struct inputs *p, uint32_t members)
 {
     struct receipt *w = &p->draft.receipts[p->draft.body.receipts_count++];
@@ -153,8 +155,8 @@ void receipts_relay(struct inputs *p)
 
 /* ---- the receipts of peers ---- */
 
-/* A forwarded input brings receipts that name hundreds of others. Mostly the leader has it already.
- */
+/* True if the body forwards an input that has enough receipts here, or is spent. That is the usual
+ * case at the leader, and it saves processing receipts that name hundreds of other inputs. */
 static bool forwards_known(struct inputs *p, uint32_t from, const struct body *b)
 {
     struct input_class class;
@@ -190,7 +192,7 @@ void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t no
         else if (receipt_verify(p->key_set, w))
             file_receipt(p, from, w, SIGNED);
         else
-            break; /* no honest member sends a false one, and each costs a check */
+            break; /* only a liar sends a false receipt, and each costs a check */
         pool_enforce_bounds(p);
     }
     for (uint32_t i = 0; i < b.inputs_count; i++) {

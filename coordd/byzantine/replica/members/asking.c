@@ -36,13 +36,13 @@ void asking_forget(struct bft_replica *r)
 
 /* ---- attesting ---- */
 
-/* 0: an older program may have to read the input. */
+/* Returns the view that a REPLACE names, or 0 while an older program may have to read the input. */
 static uint64_t view_to_name(const struct bft_replica *r)
 {
     return state_level(r->state) >= LEVEL_TRANSIENT ? bft_status(r->bft).view : 0;
 }
 
-/* True once it is durable. */
+/* Stores the view, and returns true once it is durable. */
 static bool store_view(struct bft_replica *r, uint64_t view)
 {
     struct asking *s = &r->reconfiguration.asking;

@@ -4,7 +4,8 @@
  * never logged or applied, but the last block's proof may name one. So they are kept with it, as
  * items, until the next key set ends.
  *
- * A member that is still in that key set gets answers to its ALIVE and FETCH, as if it went on. */
+ * A member that is still in that key set gets answers to its ALIVE and FETCH, as if the key set had
+ * not ended. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
@@ -30,7 +31,7 @@ static bool ends(const struct bft_replica *r, const struct key_set *key_set, uin
     return found;
 }
 
-/* ---- keeping it ---- */
+/* ---- keeping the end ---- */
 
 static void begin(struct bft_replica *r, const struct key_set *next)
 {
@@ -46,7 +47,8 @@ static void begin(struct bft_replica *r, const struct key_set *next)
     key_set_store(r, ITEM_ENDED_KEY_SET, &e->key_set);
 }
 
-/* True unless the entry belongs into the log too. */
+/* Stores the entry as an item if it is the key set's last block or a later one. Returns true for a
+ * later one, which must not go into the log. */
 static bool keep(struct bft_replica *r, const struct bft_effect *entry)
 {
     struct ending *e = &r->reconfiguration.ending;
@@ -85,7 +87,7 @@ void ending_keep_root(struct bft_replica *r)
         key_set.slot != r->applied)
         return;
     if (r->applied < e->root_slot)
-        return; /* an earlier end, applied again at a start */
+        return; /* an earlier key set's end is replayed at a start */
     e->root_slot = r->applied;
     e->root = state_root(r->state, &r->catch_up.roots.crypto);
     buffer_put_u64(&bytes, e->root_slot);
@@ -97,7 +99,7 @@ void ending_keep_root(struct bft_replica *r)
     buffer_release(&bytes);
 }
 
-/* ---- loading it ---- */
+/* ---- loading the end ---- */
 
 static bool load_root(struct ending *e, struct slice bytes)
 {
@@ -145,14 +147,15 @@ bool ending_loaded(struct bft_replica *r)
     return good;
 }
 
-/* ---- serving it ---- */
+/* ---- serving the end ---- */
 
 static uint64_t last_slot(const struct ending *e)
 {
     return e->next.slot + e->count - 1;
 }
 
-/* Takes the bytes over; NULL: nothing. */
+/* Sends a frame of the ended key set, and takes over the reference to `bytes`. Does nothing if
+ * `bytes` is NULL. */
 static void send_in_key_set(struct bft_replica *r, uint32_t member, enum bft_frame_kind kind,
                             struct blob *bytes)
 {
@@ -168,7 +171,7 @@ static void send_in_key_set(struct bft_replica *r, uint32_t member, enum bft_fra
     blob_unref(bytes);
 }
 
-/* Goes on behind the `count` entries of the log with the kept ones. */
+/* Builds the answer to a FETCH from `count` entries of the log, followed by the kept entries. */
 static struct blob *answer(struct bft_replica *r, const struct ending_read *read,
                            struct slice entries[BFT_FETCH_BLOCKS_MAX], uint32_t count)
 {
@@ -220,7 +223,7 @@ bool ending_log_read(struct bft_replica *r, const struct replica_event *event)
         entries[count] = blob_slice(event->entries[count].value);
     if (read->first_slot + count > read->last_slot || read->first_slot + count == e->next.slot) {
         send_in_key_set(r, member, BFT_FRAME_AGREEMENT, answer(r, read, entries, count));
-    } else { /* the log is cut */
+    } else { /* the log has been cut */
         *read = (struct ending_read){.first_slot = e->next.slot, .last_slot = last_slot(e)};
         send_in_key_set(r, member, BFT_FRAME_ENDING, answer(r, read, entries, 0));
     }
@@ -243,10 +246,11 @@ static void take_message(struct bft_replica *r, uint32_t member, struct slice bo
     bft_message_release(&m);
 }
 
-/* The replaced machine may lack only the proof, and no member of the next key set links with it. A
- * member that is too far behind to use the proof needs that machine's root, so it passes it on.
+/* Passes the proof of a key set's end on to the other members. The replaced machine may lack only
+ * that proof, and no member of the next key set links with it. A member that lags too much to use
+ * the proof needs that machine's root, so it relays the proof.
  *
- * The receivers take an unsigned message for this server's word. So only a checked proof leaves. */
+ * The receivers attribute an unsigned message to this server, so only a verified proof is sent. */
 static void relay(struct bft_replica *r, uint32_t member, struct slice body)
 {
     struct bft_message m;

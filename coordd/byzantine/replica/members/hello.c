@@ -9,8 +9,8 @@
 
 enum {
     HELLO_EVERY_MS = 500,
-    /* A member that is behind goes on fetching blocks until it has got none for so long. Skipping
-     * them costs its state. */
+    /* A lagging member keeps fetching blocks until it has got none for this long, because skipping
+     * them loses its state. */
     STALLED_MS = 1500,
 };
 
@@ -42,8 +42,9 @@ void hello_step(struct bft_replica *r)
 
 /* ---- directories ---- */
 
-/* No key set names a founder's directory, so it is the first that is met. One that was started with
- * the wrong keys or epoch may be made again. */
+/* Checks that the peer has the expected data directory. No key set names a founder's directory, so
+ * the first one that connects is bound. A directory with the wrong keys or epoch is not bound, so
+ * that it can be created again. */
 static void judge_directory(struct bft_replica *r, uint32_t member, uint64_t incarnation,
                             const struct key_set *key_set)
 {
@@ -81,8 +82,9 @@ static void judge_own_directory(struct bft_replica *r, uint32_t member, struct s
 
 /* ---- key sets ---- */
 
-/* A member whose decided blocks wait for its own disk is not stalled. If two such members gave up
- * their states, too few would be left to confirm a root beside a liar. */
+/* True if the member has decided nothing for STALLED_MS, or has no key set. A member whose decided
+ * blocks wait for its own disk is not stalled. If two such members gave up their states, too few
+ * would be left to confirm a root beside a liar. */
 static bool is_stalled(struct bft_replica *r)
 {
     struct reconfiguration *s = &r->reconfiguration;

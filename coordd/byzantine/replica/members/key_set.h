@@ -15,23 +15,24 @@ struct input;
 
 struct key_set {
     uint64_t number;       /* from 1; 0: a new machine has not learned its key set yet */
-    uint64_t slot;         /* the last one before it */
-    struct bft_hash start; /* covers the keys, and all earlier key sets */
+    uint64_t slot;         /* the last slot before this key set */
+    struct bft_hash start; /* a hash of the keys and of all earlier key sets */
     struct bft_key keys[BFT_MEMBERS];
-    /* 0 and "" for a founder. */
+    /* A founder's incarnation is 0, and its address is "". */
     uint64_t incarnations[BFT_MEMBERS];
     char addresses[BFT_MEMBERS][CELL_ADDRESS_BYTES_MAX + 1];
 };
 
 void key_set_encode(const struct key_set *key_set, struct buffer *bytes);
-/* Reads a liar's bytes. */
+/* Decodes a key set. It validates the bytes, which may come from a liar. */
 bool key_set_decode(struct slice bytes, struct key_set *ret);
 
-/* NULL, or why the text cannot be a member's address. */
+/* Returns NULL, or the reason why the text cannot be a member's address. */
 const char *key_set_check_address(struct slice text);
-/* NULL if this INPUT_REPLACE ends the key set; else why not. */
+/* Returns NULL if this INPUT_REPLACE ends the key set, and otherwise the reason why not. */
 const char *key_set_refusal(const struct key_set *key_set, const struct input *in);
-/* Whether the block of `slot` ends the key set, by the first input that does. *ret is the next. */
+/* Returns true if an input in the block of `slot` ends the key set. *ret is then the next key set,
+ * as the first such input defines it. */
 bool key_set_after(const struct key_set *key_set, const struct bft_crypto *crypto, uint64_t slot,
                    const struct body *body, struct key_set *ret);
 

@@ -84,7 +84,7 @@ static void take_up_peers(struct bft_replica *r)
 
 /* ---- life ---- */
 
-/* False: it is none of this file's or of ending.c's. */
+/* Loads a stored item about key sets. Returns false if the item is of another kind. */
 static bool load_item(struct bft_replica *r, const struct stored_item *item)
 {
     struct reconfiguration *s = &r->reconfiguration;
@@ -126,7 +126,7 @@ void reconfiguration_init(struct bft_replica *r)
     r->items_count = kept;
 }
 
-/* At a first start, the items join the write that has the first record of votes. */
+/* At a first start, the items are stored in the same write as the first record of votes. */
 void reconfiguration_loaded(struct bft_replica *r)
 {
     struct reconfiguration *s = &r->reconfiguration;

@@ -14,7 +14,7 @@
  *   replace.c     the operator's request
  *   asking.c      the receipts for it, and their expiry
  *
- * Invariants: the log has no block behind the end of its key set. The stored votes, blocks and
+ * Invariants: the log has no block after the end of its key set. The stored votes, blocks and
  * evidence are of the stored key set. */
 #ifndef COORD_BFT_REPLICA_RECONFIGURATION_H
 #define COORD_BFT_REPLICA_RECONFIGURATION_H
@@ -24,15 +24,17 @@
 #include "coordd/state/byzantine/root.h"
 
 enum {
-    ENDING_ENTRIES_MAX = 2 * BFT_CHAIN_MAX, /* never exceeded: one write has no more decisions */
-    TOKEN_ENDING = 7,                       /* see TOKEN_KIND_BITS */
+    /* Never exceeded, because no write has more decisions. */
+    ENDING_ENTRIES_MAX = 2 * BFT_CHAIN_MAX,
+    TOKEN_ENDING = 7, /* see TOKEN_KIND_BITS */
 };
 
 /* Keys of stored items; inner.h has the others. */
 enum {
     ITEM_KEY_SET = 2,
     ITEM_PEERS = 3,
-    ITEM_FOUNDERS = 4, /* the first key set; members.pem changes with each new key */
+    /* The first key set; it is stored because members.pem changes with each new key. */
+    ITEM_FOUNDERS = 4,
     ITEM_ENDED_KEY_SET = 5,
     ITEM_ENDED_ROOT = 6,
     ITEM_ASKED_VIEW = 7,
@@ -49,54 +51,61 @@ struct ending {
     struct key_set key_set;
     struct bft_key_set signing;
     struct key_set next;
-    struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; from next.slot on */
+    struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; the entries from next.slot on */
     uint32_t count;                           /* 0: this server has seen no key set end */
     struct ending_read reads[BFT_MEMBERS];
-    uint64_t root_slot; /* 0: it never had the state of a key set's last slot */
+    /* The slot of `root`; 0: the server never had the state of a key set's last slot. */
+    uint64_t root_slot;
     struct lthash_digest root;
 };
 
-/* What a peer said last. */
+/* The content of a peer's last HELLO. */
 struct hello {
     uint64_t key_set;
-    struct bft_hash digest; /* of that key set */
-    bool is_impostor;       /* it has the member's key, but another data directory */
-    bool refuses;           /* it says the same of this server */
+    struct bft_hash digest; /* the hash of that key set */
+    bool is_impostor;       /* the peer has the member's key, but another data directory */
+    bool refuses;           /* the peer knows this server's key with another data directory */
 };
 
 /* An operator's last REPLACE of one member. */
 struct asked {
     struct blob *input; /* owned; without a view. NULL: there is none */
     int64_t until_ns;
-    struct bft_hash attested; /* the input of this server's latest receipt, ... */
-    uint64_t view;            /* ... and its view */
+    struct bft_hash attested; /* the hash of the input in this server's latest receipt */
+    uint64_t view;            /* the view that this input names */
 };
 
 struct asking {
     struct asked requests[BFT_MEMBERS];
-    uint64_t stored_view, write; /* it is durable when so many writes are done */
-    uint64_t void_view;          /* 0, or the latest with receipts that were given up ... */
-    int64_t void_at_ns;          /* ... and when it must end */
+    /* stored_view is durable when storing.written_count reaches `write` */
+    uint64_t stored_view, write;
+    uint64_t void_view; /* the latest view with receipts for an abandoned request, or 0 */
+    int64_t void_at_ns; /* when void_view must end */
 };
 
 struct reconfiguration {
-    bool joins;           /* the directory was made by `coordd join` */
-    struct key_set peers; /* with the founders' incarnations that this server has met */
+    bool joins; /* `coordd join` created the data directory */
+    /* The machines to link with, and the founders' incarnations that this server has met. */
+    struct key_set peers;
     bool peers_stored;
     bool is_over; /* the last block of r->key_set is durable */
     struct asking asking;
-    uint32_t withholding; /* a mask, while an operator's request is answered */
+    /* While a request is answered: the mask of members whose receipt is missing. */
+    uint32_t withholding;
     struct ending ending;
     struct hello hellos[BFT_MEMBERS];
     int64_t hello_at_ns;
-    uint64_t behind_slot; /* it has known of a later key set, and decided no more than this, ... */
-    int64_t behind_ns;    /* ... since then; NEVER_NS: it knows of none */
+    uint64_t behind_slot; /* the decided slot at behind_ns */
+    /* Since when the server has known of a later key set without deciding anything; NEVER_NS: it
+     * knows of none. */
+    int64_t behind_ns;
 };
 
 /* reconfiguration.c */
-/* Before the checkpoint is loaded. Takes its items out of r->items. */
+/* Loads the items about key sets, and removes them from r->items. Call it before the checkpoint is
+ * loaded. */
 void reconfiguration_init(struct bft_replica *r);
-/* After the log. Sets r->key_set and r->signing. */
+/* Sets r->key_set and r->signing. Call it after the log is loaded. */
 void reconfiguration_loaded(struct bft_replica *r);
 void reconfiguration_release(struct bft_replica *r);
 /* False for a machine that has been replaced, or has not learned its key set yet. */
@@ -104,24 +113,26 @@ bool reconfiguration_has_seat(const struct bft_replica *r);
 bool reconfiguration_is_replaced(const struct bft_replica *r);
 /* Begins agreement in a later key set. */
 void reconfiguration_enter(struct bft_replica *r, const struct key_set *key_set);
-/* After the inputs of a block. True: the state's key set has ended. */
+/* Changes the state's key set, and returns true, if the block ends it. Call it after the block's
+ * inputs are applied. */
 bool reconfiguration_apply(struct bft_replica *r, const struct body *body);
 void reconfiguration_step(struct bft_replica *r);
 void key_set_store(struct bft_replica *r, uint64_t key, const struct key_set *key_set);
 void key_set_signing(struct bft_replica *r, const struct key_set *key_set, struct bft_key_set *ret);
 
 /* ending.c */
-bool ending_load(struct bft_replica *r, const struct stored_item *item); /* false: damaged */
+/* Returns false if it is damaged. */
+bool ending_load(struct bft_replica *r, const struct stored_item *item);
 bool ending_loaded(struct bft_replica *r);
-/* Sees every effect of coordd/byzantine/agreement first. True: it lies behind the end of the key
- * set, and is void. */
+/* Sees each effect of coordd/byzantine/agreement before it is executed. Returns true if the effect
+ * comes after the end of the key set, and must be dropped. */
 bool ending_takes(struct bft_replica *r, const struct bft_effect *e);
 /* Stores the root if the state is that of a key set's last slot, whether applied or fetched. */
 void ending_keep_root(struct bft_replica *r);
-/* False: the frame is not about an end. */
+/* Handles a frame about the end of a key set. Returns false for any other frame. */
 bool ending_frame(struct bft_replica *r, uint32_t member, uint8_t kind, struct slice genesis,
                   struct slice body);
-/* False: the read is somebody else's. */
+/* Handles the result of a log read. Returns false if ending.c did not ask for it. */
 bool ending_log_read(struct bft_replica *r, const struct replica_event *e);
 
 /* hello.c */
@@ -129,15 +140,16 @@ void hello_send(struct bft_replica *r, uint32_t members);
 void hello_take(struct bft_replica *r, uint32_t member, struct slice body);
 void hello_step(struct bft_replica *r);
 
-/* replace.c; within serving_enter */
+/* replace.c; call it after serving_enter */
 void replace_request(struct bft_replica *r, uint64_t stream, const char *principal,
                      const Coord__V1__ReplaceKey *m);
 
 /* asking.c */
-bool asking_load(struct bft_replica *r, struct slice item); /* false: damaged */
+bool asking_load(struct bft_replica *r, struct slice item); /* returns false if it is damaged */
 void asking_release(struct bft_replica *r);
-void asking_forget(struct bft_replica *r); /* when a key set begins */
-/* An operator's REPLACE, without a view. False: it is a repetition. */
+void asking_forget(struct bft_replica *r); /* call it when a key set begins */
+/* Takes an operator's REPLACE, which has no view yet. Returns false if it repeats the previous
+ * request. */
 bool asking_take(struct bft_replica *r, const struct input *in);
 /* Whether this server may propose or await this REPLACE now. */
 bool asking_wants(const struct bft_replica *r, const struct input *in, struct slice bytes);

@@ -1,4 +1,4 @@
-/* replace.c - an operator asks this server to attest to the end of its key set. */
+/* replace.c - handles an operator's request that this server attest to the end of its key set. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/audit_entry.h"
 #include "coordd/state/who.h"
@@ -31,7 +31,8 @@ static const char *error_of(const struct bft_replica *r, const Coord__V1__Replac
     return key_set_check_address(slice_of_string(m->address));
 }
 
-/* The request is repeated until the key set has ended, and is recorded once. */
+/* Writes the audit entry. The operator repeats the request until the key set has ended, but it is
+ * audited only once. */
 static void audit(struct bft_replica *r, const char *principal, const Coord__V1__ReplaceKey *m)
 {
     struct buffer entry = audit_entry_begin("", "member-replace", principal);
@@ -41,7 +42,7 @@ static void audit(struct bft_replica *r, const char *principal, const Coord__V1_
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, r->out);
 }
 
-/* NULL, or why not. */
+/* Validates the request and attests to it. Returns NULL, or the reason for a refusal. */
 static const char *attest(struct bft_replica *r, const char *principal,
                           const Coord__V1__ReplaceKey *m)
 {

@@ -5,7 +5,7 @@
 
 enum {
     TELL_EVERY_MS = 500,
-    ASKED_MS = 5000, /* an operator's request ends then, unless it is repeated */
+    ASKED_MS = 5000, /* an operator's request expires after this long, unless it is repeated */
 };
 
 void upgrade_init(struct bft_replica *r, const struct replica_durable *durable)
@@ -93,13 +93,13 @@ static bool all_are_able(const struct bft_replica *r)
     return true;
 }
 
-/* From when this member wants its program's level. */
+/* Returns the time from which this member wants its program's level. */
 static int64_t wanted_at(const struct bft_replica *r)
 {
     const struct upgrade *u = &r->upgrade;
     uint64_t after_ms = r->config.level_after_ms;
 
-    if (u->record == NULL) /* there is no way back */
+    if (u->record == NULL) /* the directory is marked already */
         return r->now_ns;
     if (r->host.holds_level || u->able_since_ns == NEVER_NS)
         return NEVER_NS;
@@ -108,7 +108,8 @@ static int64_t wanted_at(const struct bft_replica *r)
     return u->able_since_ns + ms_to_ns(after_ms == 0 ? LEVEL_AFTER_MS_DEFAULT : (int64_t)after_ms);
 }
 
-/* A new or restored machine takes the state's level, which may be below that of its program. */
+/* Raises the level that the directory is marked with. A new or restored machine takes the state's
+ * level, which may be below that of its program. */
 static void mark_directory(struct bft_replica *r, uint32_t level)
 {
     struct upgrade *u = &r->upgrade;

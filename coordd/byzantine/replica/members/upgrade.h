@@ -14,17 +14,18 @@
 #include "coordd/byzantine/replica/bft_replica.h"
 
 struct upgrade {
-    struct blob *record;   /* owned; the directory's mark, until it has the program's level */
-    uint32_t marked_level; /* of the last mark, which may not be stored yet */
+    /* owned; the member_record for marking the directory; NULL once that has the program's level */
+    struct blob *record;
+    uint32_t marked_level; /* the level of the last mark, which may not be stored yet */
     bool founds;           /* this is the first start of a founder, so it does not wait */
-    uint32_t wanting;      /* a mask: they want this program's level */
-    uint32_t met;          /* a mask: they have spoken since this server's start */
-    int64_t able_since_ns; /* of all five; else NEVER_NS */
+    uint32_t wanting;      /* the mask of members that want this program's level */
+    uint32_t met; /* the mask of members that have sent a LEVEL frame since this server's start */
+    int64_t able_since_ns; /* since when all five programs support this level; otherwise NEVER_NS */
     int64_t asked_until_ns, tell_at_ns;
 };
 
 void upgrade_init(struct bft_replica *r, const struct replica_durable *durable);
-/* The service takes the level from the state. */
+/* Copies the state's feature level to the service. */
 void upgrade_adopt(struct bft_replica *r);
 /* The link to this member has come up or gone down. */
 void upgrade_link(struct bft_replica *r, uint32_t member);

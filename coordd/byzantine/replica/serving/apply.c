@@ -18,7 +18,8 @@ enum {
     BATCH_TIME_MS = 1, /* field numbers of coord.v1.Batch */
     BATCH_COMMANDS = 2,
     WHY_BYTES_MAX = 200,
-    READ_WORK = 16, /* whatever it finds: a server that lacks the link does not read */
+    /* The same for any result, because a server that lacks the link does not read. */
+    READ_WORK = 16,
 };
 
 static const char *const shortages[] = {
@@ -44,7 +45,7 @@ void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type
 
 /* ---- commands ---- */
 
-/* The results are in r->said until the next one. */
+/* Applies one command. Its results stay in r->said until the next command. */
 static void run(struct bft_replica *r, const Coord__V1__Command *command)
 {
     Coord__V1__Command copy = *command;
@@ -65,7 +66,7 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
         if (note->change == STATE_SESSION_ENDED || note->change == STATE_SESSION_EXPIRED)
             state_link_end(r->state, note->session);
     }
-    if (is_serving(r)) /* for the service, each command is an entry with a slot of its own */
+    if (is_serving(r)) /* the service sees each command as a slot */
         link_applied(&r->service, &r->applying.links, ++r->commands_count, &r->said);
 }
 
@@ -261,8 +262,8 @@ static void run_client(struct bft_replica *r, const struct input *in, const stru
     begin_link(r, m, in, id);
 }
 
-/* False: it is skipped, and may be proposed again. A lying leader may repeat inputs, or change
- * their order. */
+/* Applies an input. Returns false if it is skipped, and may be proposed again. The checks are
+ * needed because a lying leader may repeat inputs, or change their order. */
 static bool run_input(struct bft_replica *r, const struct body *b, uint32_t index,
                       const struct bft_hash *hash)
 {
@@ -279,7 +280,7 @@ static bool run_input(struct bft_replica *r, const struct body *b, uint32_t inde
         run_client(r, &in, hash, index, body_shortage(b, hash));
     else if (in.kind == INPUT_LEVEL)
         state_set_level(r->state, in.level);
-    else if (in.kind != INPUT_REPLACE) /* that takes effect behind its block */
+    else if (in.kind != INPUT_REPLACE) /* a REPLACE takes effect after its block */
         run_over(r, &in);
     return true;
 }

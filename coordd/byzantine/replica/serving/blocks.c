@@ -5,7 +5,7 @@
 #include "libcoord/base/check.h"
 
 enum {
-    PROGRESS_EVERY_MS = 5000, /* of the blocks' time */
+    PROGRESS_EVERY_MS = 5000, /* measured by the blocks' times */
     ROUND_TURNS = 2,
 };
 
@@ -60,7 +60,7 @@ static void begin(struct bft_replica *r, const struct waiting_block *w)
     link_begin_block(&r->service, &a->links,
                      w->time_ms / PROGRESS_EVERY_MS > state_time_ms(r->state) / PROGRESS_EVERY_MS);
     apply_time(r, w->time_ms);
-    (void)body_decode(blob_slice(w->body), &a->body); /* it fails only with three liars */
+    (void)body_decode(blob_slice(w->body), &a->body); /* failing needs three liars */
 }
 
 static void end(struct bft_replica *r, const struct waiting_block *w)
@@ -73,7 +73,8 @@ static void end(struct bft_replica *r, const struct waiting_block *w)
     drop_first(r);
 }
 
-/* True: the block's last report has left. */
+/* Continues the block for up to `work_max` units. Returns true once its last report has been
+ * sent. */
 static bool serve(struct bft_replica *r, uint64_t work_max)
 {
     struct applying *a = &r->applying;
@@ -109,7 +110,7 @@ static void work_on_first(struct bft_replica *r, uint64_t work_max)
 
 /* ---- the queue ---- */
 
-/* True: a block has ended. */
+/* Works on the first block within the round's budget. Returns true if that block is finished. */
 static bool work_within_round(struct bft_replica *r)
 {
     uint64_t most = ROUND_TURNS * r->checkpoint_budget.turn, before = r->applied;
@@ -119,7 +120,8 @@ static bool work_within_round(struct bft_replica *r)
     return r->applied > before;
 }
 
-/* The leader has done its part for the inputs of the last block that are still to be applied. */
+/* Stops the leader's timers for the inputs of the newest block that are not applied yet. The leader
+ * has got them decided. */
 static void excuse_leader(struct bft_replica *r, const struct blob *body)
 {
     struct body b = {0};
@@ -155,7 +157,8 @@ void blocks_add(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct b
         excuse_leader(r, body);
 }
 
-/* The round ends behind a block that had paused, so that a checkpoint finds a whole state. */
+/* The round ends after a block that had paused, so that a checkpoint finds a state between two
+ * blocks. */
 void blocks_next_round(struct bft_replica *r)
 {
     bool had_paused = is_applying(r);

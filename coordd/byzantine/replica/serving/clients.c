@@ -1,5 +1,5 @@
-/* clients.c - what comes in on clients' streams: messages become inputs, and Beats and direct reads
- * are answered at once. */
+/* clients.c - handles what clients send. Messages become inputs, and Beats and direct reads are
+ * answered at once. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
@@ -7,8 +7,9 @@
 #include "libcoord/base/check.h"
 
 enum {
-    BEATS_MAX = 8192, /* in one message; more end the stream */
-    /* What an input counts for beside its bytes, so that both bounds of inputs.h weigh alike. */
+    BEATS_MAX = 8192, /* more Beats in one message end the stream */
+    /* The bytes that each input counts for in addition to its length, so that both limits of
+     * inputs.h have equal weight. */
     INPUT_WEIGHT_BYTES = INPUTS_HELD_BYTES_MAX / INPUTS_HELD_MAX,
 };
 
@@ -23,7 +24,8 @@ static struct caller *find(const struct bft_replica *r, uint64_t stream)
     return container_of_or_null(node, struct caller, by_stream);
 }
 
-/* An abandoned Attach must not take the session from a later one. */
+/* Frees the client, and withdraws its waiting inputs. An abandoned Attach must not take the session
+ * from a later one. */
 static void forget(struct bft_replica *r, struct caller *c)
 {
     if (c->waiting_count > 0 && r->inputs != NULL)
@@ -47,7 +49,8 @@ void clients_close(struct bft_replica *r, struct caller *c, enum stream_status s
     forget(r, c);
 }
 
-/* The functions that take a message return false if they have closed its client. */
+/* Closes the client and returns false. Each function that takes a message returns false if it has
+ * closed its client. */
 static bool refuse(struct bft_replica *r, struct caller *c, const char *why)
 {
     clients_close(r, c, STREAM_STATUS_INVALID_ARGUMENT, why);
@@ -123,7 +126,8 @@ void clients_confirmed(struct caller *c)
         c->waiting_bytes -= c->waiting_bytes / c->waiting_count--;
 }
 
-/* The fullest stream of the fullest party, so that a flood gains nothing by many streams. */
+/* Returns the stream with the most waiting bytes in the party with the most. So a flood gains
+ * nothing by using many streams. */
 static struct caller *fullest(const struct bft_replica *r, struct caller *most)
 {
     uint64_t sums[INPUT_PARTIES] = {0};
@@ -143,7 +147,7 @@ static struct caller *fullest(const struct bft_replica *r, struct caller *most)
     return most;
 }
 
-/* The input is in r->scratch. */
+/* Passes the input in r->scratch to the pool. While that is full, it closes the fullest stream. */
 static bool receive(struct bft_replica *r, struct caller *c)
 {
     enum inputs_answer answer;
@@ -207,7 +211,7 @@ static bool take_later(struct bft_replica *r, struct caller *c, const Coord__V1_
     struct input in = input_of(c, INPUT_MESSAGE, m);
 
     if (c->link->id != 0 && m->number <= c->link->number && m->number > 0)
-        return true; /* three others signed receipts for it */
+        return true; /* it is already applied, with others' receipts */
     buffer_clear(&r->scratch);
     input_encode(&in, &r->scratch);
     return receive(r, c);
@@ -215,8 +219,9 @@ static bool take_later(struct bft_replica *r, struct caller *c, const Coord__V1_
 
 /* ---- direct reads ---- */
 
-/* With more reports than the client has, the answer could overtake an event. With fewer, it could
- * lie behind one. */
+/* True if the message has only reads, and the client has got exactly the reports that this server
+ * has sent. If the server had sent more, the answer could overtake an event. If it had sent fewer,
+ * the answer could be older than an event. */
 static bool may_read(const struct served_link *l, const Coord__V1__LinkMessage *m,
                      const Coord__V1__SessionRequest *q)
 {
@@ -302,7 +307,7 @@ static void take(struct bft_replica *r, struct caller *c, struct slice bytes)
         is_serving(r) ? link_unavailable(&r->service) : "this server has no state";
 
     arena_reset(&r->arena);
-    if (reconfiguration_is_replaced(r)) { /* so clients look for its successor */
+    if (reconfiguration_is_replaced(r)) { /* clients then seek its successor */
         clients_close(r, c, STREAM_STATUS_UNAVAILABLE, "this machine has been replaced");
     } else if (c->kind == REPLICA_STREAM_EXECUTE) {
         execute_request(r, c, bytes);

@@ -1,5 +1,5 @@
-/* execute.c - requests without a session. The answer is one server's word, so a Byzantine cell
- * takes only those for which that is enough. */
+/* execute.c - requests without a session. Only one server answers, so a Byzantine cell takes only
+ * the requests for which that is enough. */
 #include "coordd/byzantine/replica/inner.h"
 
 static void refuse(struct bft_replica *r, const struct caller *c, const char *why)
@@ -19,7 +19,8 @@ static void read_stale(struct bft_replica *r, const struct caller *c, Coord__V1_
         link_execute_read(&r->service, c->stream, read);
 }
 
-/* With `to`, a request that comes after the view has changed does nothing. */
+/* If `to` already leads, the request does nothing. So a request that arrives after the view has
+ * changed is harmless. */
 static void step_down(struct bft_replica *r, const struct caller *c, uint32_t to)
 {
     uint64_t view = bft_status(r->bft).view;
@@ -35,7 +36,8 @@ static void step_down(struct bft_replica *r, const struct caller *c, uint32_t to
     }
 }
 
-/* Its bytes are the hash, and the size of the records (8, little-endian). */
+/* Answers with the root of a slot, which is its hash followed by the size of the records (8 bytes,
+ * little-endian). */
 static void give_root(struct bft_replica *r, const struct caller *c, uint64_t slot)
 {
     const struct lthash_digest *known = roots_at(r, slot != 0 ? slot : r->applied);

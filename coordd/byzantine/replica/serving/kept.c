@@ -9,7 +9,7 @@ enum { OFFER_AGAIN_MS = 250, HEARD_MS = 1000 };
 
 struct kept_timer {
     struct keep_end end;
-    uint64_t started_ms; /* the state's time */
+    uint64_t started_ms; /* the state's time when the timer started */
     int64_t due_ns;
 };
 
@@ -27,8 +27,8 @@ static const struct kept_timer *find(const struct kept_timers *t, const struct k
     return t->count == 0 ? NULL : bsearch(end, t->list, t->count, sizeof *t->list, by_end);
 }
 
-/* While the state's time stands still, a renewal can leave an end as it was. So a timer of that
- * time starts again. */
+/* Gives each kept lock a timer. While the state's time stands still, a renewal can leave a lock's
+ * end unchanged. So a timer that started at the current state's time is restarted. */
 static void start_timers(struct bft_replica *r)
 {
     struct kept_timer *list = check_calloc(state_keeps_count(r->state) + 1, sizeof *list);
@@ -52,7 +52,8 @@ static void start_timers(struct bft_replica *r)
     r->kept.is_complete = true;
 }
 
-/* Times are rounded down, so the clock must be past an end. */
+/* Attests to the ends that have passed. Times are rounded down, so the clock must be strictly past
+ * an end. */
 static void offer_ends(struct bft_replica *r)
 {
     const struct keep_end *end = state_keep_after(r->state, (struct keep_end){0});
@@ -69,7 +70,8 @@ static void offer_ends(struct bft_replica *r)
     }
 }
 
-/* A timer that a server started alone would preserve the error of its wall clock. */
+/* Timers start only while a quorum is heard. A timer that a server started alone would preserve the
+ * error of its wall clock. */
 static bool hears_quorum(const struct bft_replica *r)
 {
     return bft_count(bft_heard_since(r->bft, r->now_ns - ms_to_ns(HEARD_MS))) >= BFT_QUORUM;

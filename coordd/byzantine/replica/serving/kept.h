@@ -16,7 +16,8 @@ struct kept_timers {
     int64_t offer_at_ns;
 };
 
-/* At the end of each step. */
+/* Starts timers for new ends, and attests to the ends that are due. Call it at the end of each
+ * step. */
 void kept_step(struct bft_replica *r);
 
 #endif

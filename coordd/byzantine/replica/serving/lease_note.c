@@ -27,7 +27,8 @@ bool lease_note_withdraw(struct bft_replica *r)
     return !storing_is_pending(r, ITEM_NO_LEASE_OVER);
 }
 
-/* The deletion uses a lease's slack. Programs of LEVEL_BOUNDS would not delete the note. */
+/* The note is deleted as soon as a lease has run out, so that the write overlaps LEASE_SLACK_MS. It
+ * is written only above LEVEL_BOUNDS, because programs of that level would not delete it. */
 void lease_note_tick(struct bft_replica *r)
 {
     if (link_lease_has_run_out(&r->service)) {

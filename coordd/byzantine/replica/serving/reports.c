@@ -157,7 +157,8 @@ static void send(struct bft_replica *r, struct served_link *l, bool ends_block)
     l->reply = NULL;
 }
 
-/* NULL if the link is lacking, or has had its last report. */
+/* Marks the link as needing a report for this block, and returns it. Returns NULL if this server
+ * lacks the link, or has sent its last report. */
 static struct served_link *with_news(struct bft_replica *r, uint64_t id)
 {
     struct served_link *l = find(r, id);

@@ -58,9 +58,9 @@ void serving_forget(struct bft_replica *r, uint64_t stream)
 
 static void end_step(struct bft_replica *r)
 {
-    if (!is_applying(r)) /* else link_end_block sends what the links have */
+    if (!is_applying(r)) /* in a block, link_end_block sends the links' output */
         service_flush(&r->service);
-    r->served.wake_at_ns = r->owed.wake_at_ns; /* the service notices a stall by it */
+    r->served.wake_at_ns = r->owed.wake_at_ns; /* the service detects a stall by this time */
     service_end_step(&r->service);
 }
 
@@ -74,7 +74,7 @@ static void pass_on(struct bft_replica *r, struct effect *e)
         reports_end(r, e->stream & ~LINK_STREAM, e->status == STREAM_STATUS_OK ? NULL : e->text);
     } else {
         *effects_add(r->out, e->kind) = *e;
-        e->bytes = NULL; /* the reference has moved */
+        e->bytes = NULL; /* r->out owns the reference now */
     }
 }
 
@@ -124,7 +124,8 @@ void serving_init(struct bft_replica *r)
     link_init(&r->service, &r->host);
 }
 
-/* Links that began up to here are never joined: this server has not seen all their reports. */
+/* Starts to serve. This server never joins links that began earlier, because it has not seen all
+ * their reports. */
 void serving_begin(struct bft_replica *r)
 {
     serving_enter(r);
