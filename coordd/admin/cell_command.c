@@ -1,5 +1,5 @@
-/* cell_command.c - see cell_command.h. The wish is stored first, so it also holds for a server that
- * starts later. */
+/* cell_command.c - see cell_command.h. The wanted state is stored in the directory first, so it
+ * also holds for a server that starts later. */
 #define _GNU_SOURCE
 #include "coordd/admin/cell_command.h"
 
@@ -74,7 +74,8 @@ static int start(const struct cell_command *c)
     return ask_server(c);
 }
 
-/* A seat without a member runs, but holds no lock. */
+/* Stops the cell, and waits for the server if one runs it. A seat without a member runs without
+ * holding the directory's lock. */
 static int stop(const struct cell_command *c)
 {
     bool is_seat = cell_wish_of(c->dir) == CELL_RUN && !cell_file_exists(c->dir, CELL_FILE_MEMBER);
@@ -83,8 +84,9 @@ static int stop(const struct cell_command *c)
     return is_seat || cell_is_locked(c->dir) ? ask_server(c) : COORDD_EXIT_OK;
 }
 
-/* The directory may be a mount point, and its settings and certificates stay. log.db goes first, so
- * that an interruption leaves nothing that could be served. */
+/* Moves the member's files into a new subfolder. The directory itself stays with its settings and
+ * certificates, because it may be a mount point. log.db goes first, so that an interruption leaves
+ * nothing that could be served. */
 static int set_aside(const char *dir)
 {
     static const char *const files[] = {CELL_FILE_MEMBER, "log.db-wal", "state.db", "state.db-wal",

@@ -11,7 +11,7 @@ struct cell_command {
 };
 
 MUST_USE enum err cell_command_parse(int argc, char **argv, struct cell_command *c, char *why);
-/* Returns an exit status, and has printed the outcome. */
+/* Runs the command, prints its outcome and returns an exit status. */
 int cell_command_run(const struct cell_command *c);
 
 #endif

@@ -46,7 +46,7 @@ static bool sync_directory(const char *dir)
     return is_synced;
 }
 
-/* The server must be able to read what root wrote. */
+/* An empty file gets mode 0644, because the server must be able to read what root wrote. */
 bool cell_file_write(const char *dir, const char *name, const char *text)
 {
     struct cell_path draft = cell_file_path(dir, ".draft-XXXXXX");

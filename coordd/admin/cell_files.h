@@ -1,12 +1,12 @@
 /* cell_files.h - the small files in a data directory through which `coordd cell` and a running
- * server speak. Whoever may write the directory may stop and start its cell. */
+ * server communicate. Whoever may write the directory may stop and start its cell. */
 #ifndef COORD_ADMIN_CELL_FILES_H
 #define COORD_ADMIN_CELL_FILES_H
 
 #include "coordd/settings/config.h"
 
 #define CELL_FILE_STOPPED "stopped" /* no server loads the directory */
-#define CELL_FILE_REMOVED "removed" /* the same, until it holds a member again */
+#define CELL_FILE_REMOVED "removed" /* not loaded until it holds a member again */
 #define CELL_FILE_REQUEST "request" /* empty, until the server writes an exit status into it */
 #define CELL_FILE_DEFAULT "default-cell"
 #define CELL_FILE_SEATED  "seated" /* the member was last served with seats on disk */
@@ -21,7 +21,7 @@ struct cell_path {
 struct cell_path cell_file_path(const char *dir, const char *name);
 
 bool cell_file_exists(const char *dir, const char *name);
-/* The first line. False, and "", if the file cannot be read. */
+/* Reads the file's first line. Returns false, and an empty line, if the file cannot be read. */
 bool cell_file_read(const char *dir, const char *name, char line[CELL_FILE_BYTES]);
 /* Both are atomic and durable, and set errno if they fail. A missing file counts as deleted. */
 bool cell_file_write(const char *dir, const char *name, const char *text);

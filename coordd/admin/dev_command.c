@@ -37,7 +37,8 @@ static void add_option(struct words *w, const char *option, const char *value)
     w->list[w->count++] = check_strdup(value);
 }
 
-/* Several cells have their own ids and names in coordd.conf. */
+/* Adds the options of a memory cell. With several cells, each has its own id and name in its
+ * coordd.conf. */
 static void add_memory_options(struct words *w, const struct dev_cell *c, uint32_t seat)
 {
     char text[SEATS_MAX * sizeof "1=127.0.0.1:65535,"] = "";
@@ -106,7 +107,7 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_memory_options(&w, c, m->id);
     else
         add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
-    if (dev_cells_count(c) == 1) /* ... and on one machine; further cells have a low default */
+    if (dev_cells_count(c) == 1) /* and on one machine; further cells have a low default */
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls)
         add_option(&w, "--tls", "require");

@@ -12,17 +12,17 @@ struct words {
 };
 
 struct dev_front {
-    const char *name, *option;            /* the option without its dashes also names the folder */
+    const char *name, *option;            /* the option without its dashes also names its folder */
     const char *program, *command, *flag; /* the program is installed beside this one */
     const char *probe, *ready; /* a request, and how its answer begins once the front serves */
     uint16_t usual_port;
-    bool needs_token; /* on all addresses; it then takes the place of the flag */
+    bool needs_token; /* when on all addresses; the token then replaces the flag */
 };
 
 uint32_t dev_cells_count(const struct dev_cell *c);
-/* The caller frees it. */
+/* Returns the path of a member's data directory for one cell. The caller frees it. */
 char *dev_data_dir(const struct dev_cell *c, const struct dev_member *m, uint32_t cell);
-/* Each cell's id follows from the plan's. */
+/* Fills in the identity of one cell, whose id is derived from the id in the plan. */
 void dev_identify(const struct dev_cell *c, uint32_t cell, struct store_identity *ret);
 struct words dev_front_words(const struct dev_cell *c, const struct dev_member *m);
 struct words dev_member_words(const struct dev_cell *c, const struct dev_member *m);

@@ -36,7 +36,7 @@ static enum err take_settings(char *file, struct epoch_config *c, char *why)
     return ERR_OK;
 }
 
-/* Each command has two settings of its own. */
+/* Parses the options of both commands. `own` holds the two options that only this command has. */
 static enum err parse(int argc, char **argv, const struct setting own[2], struct epoch_config *c,
                       char *why)
 {

@@ -11,8 +11,8 @@
 
 enum { FINGERPRINT_BYTES = 16 };
 
-/* Two survivors differ in the key set, if only one of them has a checkpoint. A restore drops the
- * links' records. */
+/* Adds a record to the digest, unless it is a link's record, which a restore drops anyway. Two
+ * survivors differ in the key set if only one of them has a checkpoint. */
 static void hash_record(void *digest, struct slice key, struct slice value)
 {
     struct buffer bytes = BUFFER_INIT;

@@ -6,7 +6,7 @@
 #include "coordd/state/state.h"
 #include "coordd/storage/backup_file.h"
 
-/* One line with the epoch, the slot and the digest. */
+/* Prints one line with the epoch, the slot and the digest. */
 void fingerprint_print(const struct backup_info *info, const struct state *state);
 
 #endif

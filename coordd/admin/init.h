@@ -6,8 +6,8 @@
 #include "coordd/settings/config.h"
 #include "coordd/storage/store.h"
 
-/* All return what the process should exit with, having said on stderr what was
- * wrong. `storage` holds what tests do differently. */
+/* These functions print any error on stderr, and return the process's exit status. `storage` holds
+ * the options that tests change. */
 int init_run(const struct init_config *config, const struct store_options *storage);
 int set_addresses_run(const struct init_config *config, const struct store_options *storage);
 
@@ -20,7 +20,8 @@ struct join_kind {
 };
 extern const struct join_kind paxos_join;
 
-/* After success the caller serves the directory with *ret. */
+/* Creates the data directory for `coordd join`, unless it exists. After success the caller serves
+ * it with the settings in *ret. */
 int join_prepare(const struct join_config *config, const struct join_kind *kind,
                  const struct store_options *storage, struct serve_config *ret);
 /* Logs the failure, and returns `status`. */

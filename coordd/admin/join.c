@@ -39,7 +39,7 @@ struct join {
     struct join_answer answer;
     int64_t deadline_ns;
     bool may_be_bound;
-    char reason[2 * PROBE_TEXT_BYTES + 2]; /* of the last failure */
+    char reason[2 * PROBE_TEXT_BYTES + 2]; /* why the last attempt failed */
 };
 
 int join_fail(int status, const char *text, const char *so)
@@ -64,7 +64,8 @@ static enum join_outcome ask_server(struct join *j, const char *first)
     return outcome;
 }
 
-/* A refusal counts only if nobody accepts: an address may belong to another cell by now. */
+/* Asks each address of the token in turn. A refusal counts only if no server accepts, because an
+ * address may belong to another cell by now. */
 static int ask_all(struct join *j)
 {
     const struct join_token *token = &j->config->token;
@@ -122,7 +123,7 @@ static int create_log(const struct join *j, const struct store_options *storage)
         return join_fail(
             exit_for_store(result), why,
             "the token is bound to this directory; keep it, and run the command again");
-    /* The other members will tell it whether the epoch has served. */
+    /* The new member learns from the others whether the epoch has served. */
     const struct epoch_facts facts = {.wait_ms = LIMIT_SESSION_TTL_MAX_MS};
     if (record.list.epoch > CELL_EPOCH_FIRST &&
         epoch_file_write(c->serve.dir, record.list.epoch, &facts, why, sizeof why) != STORE_OK)

@@ -8,10 +8,12 @@
 /* Waits until a seat's server has closed the directory, or has refused. Returns a descriptor for
  * loan_end, or -1 if there is no such server. */
 int loan_begin(const char *dir);
-/* Between the two: whether the server has answered that it has a leader. */
+/* Returns whether the server has refused the loan because it has a leader. Call this between
+ * loan_begin and loan_end. */
 bool loan_was_refused(const char *dir);
 void loan_end(const char *dir, int loan);
-/* For the server. With `refuses`, the command is told so, and the result is false. */
+/* Tells the server whether a command wants to borrow the directory. With `refuses`, the command
+ * gets a refusal and the result is false. */
 bool loan_is_wanted(const char *dir, bool refuses);
 
 #endif

@@ -1,8 +1,9 @@
 /* new_epoch.c - see new_epoch.h.
  *
  * The epoch is the next full second, and the directory is not committed before that second has
- * begun. So a restore that starts after another has ended always gets a higher epoch. If an earlier
- * clock was ahead, this one does not bound the lost numbers, and the epoch leaps. */
+ * begun. So a restore that starts after another has ended always gets a higher epoch. If the old
+ * cell's clock was ahead, the present time is no upper bound of the numbers that it issued, so the
+ * epoch leaps forward (epoch_leap). */
 #define _GNU_SOURCE
 #include "coordd/admin/new_epoch.h"
 
@@ -42,8 +43,9 @@ __attribute__((format(printf, 3, 4))) static int refuse(struct new_epoch *n, int
     return status;
 }
 
-/* Older data cannot show that the epoch of --after began on a fast clock. But if it did, a command
- * that is repeated until it is accepted finds that epoch just begun. */
+/* Returns whether the operator may have waited for the clock to pass the epoch of --after. Older
+ * data cannot show that this epoch began on a fast clock. But if it did, a command that is repeated
+ * until it is accepted finds that the epoch has only just begun. */
 static bool may_have_waited(const struct new_epoch *n)
 {
     uint64_t after = n->config->after;
@@ -61,7 +63,7 @@ static int choose_epoch(struct new_epoch *n, uint64_t *ret)
                       "of epoch %" PRIu64,
                       c->after, n->salvage.list.epoch);
     bool ahead = state_is_ahead_of(n->salvage.state, n->written_ms);
-    /* The old cell's own clock was behind its epoch too, and so confirms this one. */
+    /* This clock is also trusted if the old cell's own clock was behind its epoch too. */
     bool trusted = c->trusts_clock ||
                    (ahead && c->after <= last && n->time_s >= n->written_ms / MS_PER_SECOND);
     if (c->after > last)
@@ -81,8 +83,9 @@ static int choose_epoch(struct new_epoch *n, uint64_t *ret)
     return COORDD_EXIT_OK;
 }
 
-/* A founding without this backup would fall below a leap. So a small lead of the old counters is
- * added to the epoch instead, and no client is served until the clock has caught up. */
+/* Chooses the epoch when seats found a cell from a backup. It avoids a leap, because a later
+ * founding without this backup would get a lower epoch. Instead, a small lead of the old counters
+ * is added to the epoch, and no client is served until the clock has caught up. */
 static int choose_founding_epoch(struct new_epoch *n, uint64_t *ret)
 {
     uint64_t last = state_next_epoch_min(n->salvage.state) - 1;
@@ -244,7 +247,8 @@ static enum store_result write_state(struct new_epoch *n, const char *path, char
     return w.result;
 }
 
-/* The wall clock may be set back meanwhile. */
+/* Waits until the epoch's second has begun. It uses the monotonic clock, because the wall clock may
+ * be set back meanwhile. */
 static void await_epoch(const struct new_epoch *n)
 {
     const struct timespec pause = {.tv_nsec = NS_PER_MS};
@@ -288,7 +292,8 @@ enum store_result new_epoch_write(struct new_epoch *n, bool replaces, char *why,
     return result;
 }
 
-/* Data does not record the setting `tls`, but access lists are useless without it. */
+/* Prints the next steps. The data does not record the setting `tls`, but access lists imply it,
+ * because they are useless without it. */
 static void advise(const struct new_epoch *n)
 {
     const char *dir = n->config->dir;

@@ -17,18 +17,18 @@ struct new_epoch {
     struct salvage salvage;
     uint64_t written_ms;            /* when the data was written, by the old cell's clock */
     struct store_identity identity; /* the cell's id and name; the plan adds the rest */
-    uint32_t seat;                  /* of the new member; 0: its id */
-    struct replica_member seats[REPLICA_MEMBERS_MAX]; /* that are awaited */
+    uint32_t seat;                  /* the new member's seat; 0: its id */
+    struct replica_member seats[REPLICA_MEMBERS_MAX]; /* the seats that the new cell waits for */
     uint32_t seats_count;
     const struct cell_config *former; /* the old members; NULL: they are not to be asked */
-    uint32_t former_seat;             /* whose certificate this machine has; 0: not known */
+    uint32_t former_seat;             /* the seat of this machine's certificate; 0: unknown */
     bool in_memory;
     bool is_seated;   /* the directory was served with seats on disk */
     bool is_founding; /* a majority of the seats has confirmed the clock */
 
     uint64_t time_s;   /* the next full second of this machine's clock */
     int64_t begins_ns; /* that moment on the monotonic clock */
-    uint32_t wait_ms;  /* at least that of `config` */
+    uint32_t wait_ms;  /* at least config->wait_ms */
     struct member_record record;
     struct epoch_losses losses;
     char why[SETTINGS_WHY_BYTES];
@@ -40,16 +40,17 @@ struct backup_info;
 void new_epoch_name_backup(const struct epoch_config *c, const struct backup_info *info);
 /* Prints the promises and the losses; `last_loss` may be NULL. */
 int new_epoch_promise(const struct new_epoch *n, const char *first_loss, const char *last_loss);
-/* The same after new_epoch_plan, with the clock and the loss of the other members. It first asks
- * the old servers (old_servers.h). */
+/* Like new_epoch_promise, but for use after new_epoch_plan: it also prints the clock and the loss
+ * of the other members. It first asks the old servers (old_servers.h). */
 int new_epoch_announce(const struct new_epoch *n, const char *lost_writes);
-/* The context is the struct new_epoch. */
+/* Writes the new files for a stage. Its context is the struct new_epoch. */
 stage_fill new_epoch_fill;
 /* Writes an unused directory, or replaces the files of a locked one, as its owner (owner.h). */
 enum store_result new_epoch_write(struct new_epoch *n, bool replaces, char *why, size_t why_bytes);
 /* Takes the result of writing the directory: reports a failure, or restricts the access. */
 int new_epoch_finish(const struct new_epoch *n, enum store_result result, const char *why);
-/* The same after new_epoch_plan; it also names the only voter and the next steps. */
+/* Like new_epoch_finish, but for use after new_epoch_plan: it also names the only voter and the
+ * next steps. */
 int new_epoch_report(const struct new_epoch *n, enum store_result result, const char *why);
 
 int restore_run(const struct epoch_config *config, const struct store_options *storage);

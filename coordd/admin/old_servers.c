@@ -14,7 +14,8 @@ enum { ANSWER_MS_MAX = 2000 };
 enum { LEADER_TRIES = 2 };                    /* a survivor takes a moment to miss its leader */
 enum { REMOVAL_MS = 500, REMOVAL_TRIES = 6 }; /* a server notices `cell remove` a little later */
 
-/* Without --tls-dir, a server that wants a certificate gets that of DIR/tls. */
+/* Asks one old server whether it still has the cell. Without --tls-dir, a server that demands a
+ * certificate gets the one in DIR/tls. */
 static enum probe_sharing ask(const struct new_epoch *n, const char *address, struct tls *given)
 {
     char why[TLS_WHY_BYTES];
@@ -33,7 +34,7 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
 {
     enum probe_sharing sharing = ask(n, address, tls);
     bool is_own = strcmp(address, cell_find(&n->record.list, n->identity.self)->address) == 0;
-    /* Two servers cannot run at one address. */
+    /* The old cell's only server had this address, so the new one cannot start while it runs. */
     if (sharing == PROBE_LED && is_own && mask_count(cell_servers(n->former)) == 1)
         return COORDD_EXIT_OK;
     for (int i = 0; i < REMOVAL_TRIES && ((sharing == PROBE_KEEPS && !is_own) ||

@@ -19,7 +19,8 @@ static bool find_owner(const char *dir, struct stat *ret)
            stat(dirname(parent.text), ret) == 0;
 }
 
-/* setfsuid has dropped it. The way to a container's volume may be closed to the volume's owner. */
+/* Restores CAP_DAC_READ_SEARCH, which setfsuid has dropped. The owner of a container's volume may
+ * be unable to traverse the path to it. */
 static void keep_reading(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};

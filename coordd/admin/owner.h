@@ -6,8 +6,8 @@
 #define COORD_ADMIN_OWNER_H
 
 /* Until owner_leave, this thread writes as the owner of the member's files, else of the directory,
- * else of its parent. It may still read everything. Both do nothing for another user than root, and
- * keep errno. */
+ * else of its parent. It may still read everything. Both functions do nothing unless the user is
+ * root, and both keep errno. */
 void owner_enter(const char *dir);
 void owner_leave(void);
 

@@ -18,7 +18,7 @@
 struct recovery {
     struct new_epoch next;
     struct inspection old;
-    struct member_record record; /* the old one */
+    struct member_record record; /* the old member record */
     struct replica_durable durable;
     struct progress progress;
     char why[SETTINGS_WHY_BYTES];
@@ -103,7 +103,8 @@ static void describe(const struct recovery *r)
         say("Warning: this member was removed from the cell, and has none of its later writes.");
 }
 
-/* A memory cell stays one. */
+/* Takes over the seats of a memory cell, which stays a memory cell. Returns false if this member
+ * was removed, or if --seat names another seat than its own. */
 static bool keep_seats(struct new_epoch *n, const struct cell_config *list,
                        const struct cell_member *self)
 {
@@ -126,7 +127,8 @@ static int force(struct recovery *r)
     const struct cell_member *self = cell_find(&r->record.list, own->self);
     if (c->address[0] == '\0' && self == NULL)
         return say_error(COORDD_EXIT_USAGE, "--address is missing: a removed member has none");
-    /* A seat that was chosen stays; a mere id becomes one only in a cell with seats. */
+    /* A seat that was chosen explicitly is kept. The old id becomes the seat only in a cell with
+     * seats. */
     n->seat = c->seat != 0 || self == NULL ? (uint32_t)c->seat : self->seat;
     n->is_seated = cell_file_exists(c->dir, CELL_FILE_SEATED);
     if (n->is_seated && n->seat == 0 && self != NULL)

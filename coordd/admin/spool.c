@@ -27,7 +27,8 @@ static void on_ending(int number)
     ending_by_signal(number);
 }
 
-/* Other data than a backup is cut after its first bytes: they suffice for the refusal. */
+/* Copies the input. Data that is no backup is cut after its first piece, which suffices to refuse
+ * it. */
 static bool copy(int from, int to)
 {
     static const char magic[] = "SQLite format 3";

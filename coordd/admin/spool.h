@@ -1,7 +1,7 @@
 /* spool.h - copies a backup that arrives through a pipe into $TMPDIR, because SQLite needs a file.
  *
- * The copy has mode 0600, and is also deleted if INT, TERM or HUP ends the program. One at a time.
- */
+ * The copy has mode 0600, and is also deleted if INT, TERM or HUP ends the program. A process can
+ * have only one copy at a time. */
 #ifndef COORD_ADMIN_SPOOL_H
 #define COORD_ADMIN_SPOOL_H
 

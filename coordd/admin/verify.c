@@ -21,7 +21,7 @@ struct verifier {
     struct state *state; /* owned */
     struct progress progress;
     uint64_t records_count, records_total, entries_count;
-    bool invalid; /* a record was */
+    bool invalid; /* some record was invalid */
     char why[BACKUP_WHY_BYTES];
 };
 
@@ -40,7 +40,8 @@ static bool load_record(void *context, struct slice key, struct slice value)
     return !v->invalid;
 }
 
-/* After the last record. */
+/* Checks the loaded state against its metadata and its invariants. Call this after the last
+ * record. */
 static enum store_result check_state(struct verifier *v, uint64_t slot, struct slice metadata)
 {
     struct checkpoint_about about;
@@ -63,7 +64,8 @@ static enum store_result check_state(struct verifier *v, uint64_t slot, struct s
     return STORE_CORRUPT;
 }
 
-/* Returns the exit status. It is not 13 if the failure says nothing about the data. */
+/* Prints the error and returns the exit status. That is COORDD_EXIT_CORRUPT unless the failure says
+ * nothing about the data. */
 static int report(const char *path, enum store_result r, const char *why)
 {
     bool unchecked = r == STORE_LOCKED || r == STORE_DENIED || r == STORE_FULL;

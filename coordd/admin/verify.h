@@ -12,7 +12,7 @@
  * and returns coordd's exit status. */
 int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
                        struct state **ret_state);
-/* The same, but the error is not printed. */
+/* Like verify_load_backup, but returns the error instead of printing it. */
 MUST_USE enum store_result verify_open_backup(const char *path, const char *task,
                                               struct backup_file **ret_file,
                                               struct state **ret_state, char why[BACKUP_WHY_BYTES]);

@@ -42,8 +42,9 @@ static bool lowers_audit(const char *process, const char *file)
 }
 
 static const struct {
-    const char *key;                                        /* of a text */
-    bool (*weakens)(const char *process, const char *file); /* the two differ */
+    const char *key; /* a setting whose value is a text */
+    /* Called only if the two values differ. */
+    bool (*weakens)(const char *process, const char *file);
 } guarded[] = {
     {"tls", lowers_tls},      {"tls_dir", changes_trust},       {"tls_members", changes_trust},
     {"listen", exposes_port}, {"metrics_listen", exposes_port}, {"audit", lowers_audit}};
@@ -51,7 +52,7 @@ enum { GUARDED_COUNT = sizeof guarded / sizeof guarded[0] };
 
 /* ---- reading ---- */
 
-/* The table has the key. */
+/* Returns the row of `key`, which the table must have. */
 static struct setting *find(struct setting *settings, const char *key)
 {
     while (!is(settings->key, key))

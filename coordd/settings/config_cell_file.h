@@ -7,7 +7,8 @@
 
 #include "coordd/settings/config.h"
 
-/* `settings` is the table of `coordd serve`, and already holds the values of the process. */
+/* Reads the cell's coordd.conf, if it has one. `settings` is the table of `coordd serve`, and
+ * already holds the values of the process. */
 MUST_USE enum err config_cell_file_take(struct setting *settings, size_t count,
                                         struct serve_config *c, bool shared, char *why);
 /* Logs each file that was read, and the keys that were ignored. */

@@ -9,7 +9,7 @@
 
 #include "libcoord/base/check.h"
 
-/* How many words from `at` on are a --dir option: 0, 1 or 2. */
+/* Returns how many words from `at` on make up a --dir option: 0, 1 or 2. */
 static int dir_words(int argc, char **argv, int at)
 {
     if (strncasecmp(argv[at], "--dir=", strlen("--dir=")) == 0)

@@ -12,13 +12,15 @@ struct config_cells {
     char **words; /* owned: each cell's arguments, which have only its own --dir */
 };
 
-/* As config_serve. The strings of `argv` stay borrowed. */
+/* Parses the arguments like config_serve, once for each --dir. The strings of `argv` stay
+ * borrowed. */
 MUST_USE enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char *why);
 void config_cells_release(struct config_cells *c);
 
-/* A copy that owns its arguments. */
+/* Returns a copy of the settings that owns its arguments. */
 struct serve_config *config_cell_copy(const struct serve_config *config);
-/* Reads the arguments of `first` again, with another --dir. NULL, and `why`, if they are wrong. */
+/* Reads the arguments of `first` again, with another --dir. Returns NULL and sets `why` if they are
+ * wrong. */
 struct serve_config *config_cell_read(const struct serve_config *first, const char *dir, char *why);
 void config_cell_free(struct serve_config *config);
 

@@ -84,7 +84,7 @@ enum err config_seats_take(const struct seats_settings *given, bool shared, stru
     const char *name = given->name[0] != '\0' ? given->name : "local";
     bool has_founding = given->founding[0] != '\0', has_members = given->members[0] != '\0';
     bool has_any = has_members || given->name[0] != '\0' || given->no_wait || given->wait_ms != 0;
-    /* Beside other cells, the process's options may be meant for those. */
+    /* In a process with several cells, these options may be meant for the other cells. */
     if (!given->memory && !has_founding && (shared || !has_any))
         return ERR_OK;
     if (!has_members)

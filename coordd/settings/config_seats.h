@@ -9,11 +9,11 @@
 enum { SEATS_SETTINGS_COUNT = 6 };
 
 struct seats_config {
-    uint32_t seats_count;                   /* 0: it has none */
+    uint32_t seats_count;                   /* 0: the cell has no seats */
     struct replica_member seats[SEATS_MAX]; /* by rising seat, which is in `id` */
     uint32_t own;                           /* index of this server's seat */
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
-    uint32_t wait_ms; /* of a new epoch; 0: none */
+    uint32_t wait_ms; /* the wait of a new epoch; 0: none */
     enum seat_founding founding;
     bool in_memory;
 };
@@ -28,9 +28,10 @@ struct seats_settings {
 
 struct serve_config;
 
-/* Empties `given`, and writes the rows that fill it. */
+/* Empties `given`, and writes the rows of the settings table that fill it. */
 void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_SETTINGS_COUNT]);
-/* After all other settings. Sets c->seating, the seat, and the defaults that differ in memory. */
+/* Sets c->seating, the seat, and the defaults that differ for a memory cell. Call it after all
+ * other settings are taken. */
 MUST_USE enum err config_seats_take(const struct seats_settings *given, bool shared,
                                     struct serve_config *c, char *why);
 

@@ -12,7 +12,8 @@ static bool has_one_port_twice(const struct serve_config *c)
            address_parse(c->metrics_listen, &metrics) && address_matches(&port, &metrics);
 }
 
-/* The server finds these mistakes only later in its start, because they depend on the cell. */
+/* Checks settings against each other. The server itself finds these mistakes only later in its
+ * start, because they depend on the cell. */
 static enum err check_together(const struct serve_config *c, char *why)
 {
     uint32_t lease_ms = c->lease_ms != 0 ? c->lease_ms : PAXOS_LEASE_MS_DEFAULT;

@@ -6,9 +6,11 @@
 #include "coordd/daemon/settings.h"
 #include "libcoord/base/address.h"
 
-/* Whether `coordd serve --config` accepts a file with this text. `name` is for the error. */
+/* Checks whether `coordd serve --config` accepts a file with this text. `name` is for the error
+ * message. */
 MUST_USE enum err config_text_check(const char *name, const char *text, char *why);
-/* The seat of this address in the text's `members`, or 0. Other lines may be wrong. */
+/* Returns the seat of this address in the text's `members`, or 0. Errors in other lines are
+ * ignored. */
 uint32_t config_text_seat_of(const char *text, const struct address *address);
 
 #endif
