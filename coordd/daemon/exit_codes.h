@@ -1,4 +1,4 @@
-/* exit_codes.h - how a server ends, for scripts and for `coordd dev`. */
+/* exit_codes.h - the exit statuses of a server, for scripts and for `coordd dev`. */
 #ifndef COORD_DAEMON_EXIT_CODES_H
 #define COORD_DAEMON_EXIT_CODES_H
 
@@ -14,8 +14,8 @@ enum coordd_exit {
     COORDD_EXIT_CORRUPT = 13,
     COORDD_EXIT_LOCKED = 14,     /* another process has the directory */
     COORDD_EXIT_MISMATCH = 15,   /* another cell's or member's directory */
-    COORDD_EXIT_DISK = 16,       /* an error of the disk: what is durable is not known */
-    COORDD_EXIT_FULL = 17,       /* no space to begin with */
+    COORDD_EXIT_DISK = 16,       /* a disk error; what is durable is not known */
+    COORDD_EXIT_FULL = 17,       /* the disk has too little space at the start */
     COORDD_EXIT_EXISTS = 18,     /* init, join: initialised already */
     COORDD_EXIT_HALTED = 19,     /* going on would have been unsafe */
     COORDD_EXIT_REMOVED = 20,    /* this member was removed from the cell */

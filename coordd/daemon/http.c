@@ -48,7 +48,8 @@ static enum MHD_Result respond(struct http *h, struct MHD_Connection *connection
     return result;
 }
 
-/* The first call brings only the headers. An answer to it would end the connection. */
+/* Handles a request. libmicrohttpd's first call brings only the headers, and is not answered,
+ * because that would end the connection. */
 static enum MHD_Result handle(void *context, struct MHD_Connection *connection, const char *path,
                               const char *method, const char *version, const char *upload,
                               size_t *upload_bytes, void **request)
@@ -78,7 +79,8 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
     return result;
 }
 
-/* The daemon takes the socket over. It uses poll, as select fails with high descriptors. */
+/* Starts a libmicrohttpd daemon, which takes the socket over. It uses poll, because select fails
+ * with high descriptors. */
 static bool start_daemon(struct http *h, int fd)
 {
     h->daemons[h->count] = h->mhd.MHD_start_daemon(

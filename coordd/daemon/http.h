@@ -9,22 +9,22 @@
 enum {
     /* For each listening address. Further connections wait, or are closed. */
     HTTP_CONNECTIONS_MAX = 32,
-    HTTP_PEER_CONNECTIONS_MAX = 8, /* of one IP address, so that it cannot lock out the others */
-    HTTP_IDLE_S = 10,              /* then a connection is closed */
+    HTTP_PEER_CONNECTIONS_MAX = 8,     /* per IP address, so that one cannot lock out the others */
+    HTTP_IDLE_S = 10,                  /* an idle connection is closed after this time */
     HTTP_HEADER_BYTES_MAX = 16 * 1024, /* a larger request is refused */
 };
 
 enum http_status { HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 
-/* Called in the connection's thread. `cell` is that parameter of the query, or NULL. The body is
- * plain text. */
+/* Answers a request, in the connection's thread. `cell` is the query parameter of that name, or
+ * NULL. The body is plain text. */
 typedef enum http_status http_answer(void *context, const char *path, const char *cell, FILE *body);
 
 struct http;
 
-/* Returns an exit status, and has logged a failure. */
+/* Starts the server. Returns an exit status, and logs any failure. */
 int http_start(const char *listen, http_answer *answer, void *context, struct http **ret);
-/* Waits for the calls of `answer` that are under way. Accepts NULL. */
+/* Stops and frees the server, after the calls of `answer` that are under way. Accepts NULL. */
 void http_stop(struct http *h);
 
 #endif

@@ -17,11 +17,12 @@
 #include "coordd/daemon/address.h"
 
 enum {
-    /* What is sent and not acknowledged for so long ends a connection, as its pings do. */
+    /* A connection ends if sent data stays unacknowledged for this long, as it does after an
+     * unanswered ping. */
     UNACKNOWLEDGED_MS_MAX = 10000,
 };
 
-/* Connections have these options from the socket on which they came. */
+/* Sets the options of a listening socket. Accepted connections inherit them. */
 static bool prepare(int fd, int family, bool absent)
 {
     const int yes = 1, no = 0;
@@ -43,7 +44,8 @@ static void append_address(char list[RPC_ADDRESSES_BYTES], const struct sockaddr
     address_format(&a, list + length, RPC_ADDRESSES_BYTES - length);
 }
 
-/* 0, or errno. `absent`: bind although no interface has the address yet. */
+/* Listens on one address. Returns 0 or an errno. With `absent` it binds although no interface has
+ * the address yet. */
 static int add(struct listeners *l, const struct sockaddr *to, socklen_t length, bool absent)
 {
     if (l->count == LISTENERS_MAX)
@@ -88,7 +90,7 @@ static int add_wildcard(struct listeners *l, uint16_t port)
     return error;
 }
 
-/* /etc/hosts may list an address twice. */
+/* Returns whether an earlier entry has the same address. /etc/hosts may list an address twice. */
 static bool is_duplicate(const struct addrinfo *first, const struct addrinfo *one)
 {
     for (const struct addrinfo *at = first; at != one; at = at->ai_next)
@@ -98,8 +100,8 @@ static bool is_duplicate(const struct addrinfo *first, const struct addrinfo *on
     return false;
 }
 
-/* 0, or errno. At boot the addresses of a name appear one by one, so the absent ones are bound in
- * advance, provided that at least one is present. */
+/* Listens on each address of a name. Returns 0 or an errno. At boot the addresses appear one by
+ * one, so the absent ones are bound in advance, provided that at least one is present. */
 static int add_each(struct listeners *l, const struct addrinfo *found)
 {
     l->addresses.loopback_only = true;
@@ -146,7 +148,7 @@ static enum rpc_result add_local(struct listeners *l, const struct address *a, c
                     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(name)), false);
     if (error == 0)
         return RPC_OK;
-    /* Going on would send local clients to somebody else's server. */
+    /* This is fatal, because local clients would otherwise reach somebody else's server. */
     (void)snprintf(why, RPC_WHY_BYTES, "cannot listen on the abstract UNIX socket %s: %s", name,
                    error == EADDRINUSE ? "it is taken by another process" : strerror(error));
     return error == EADDRINUSE ? RPC_ADDRESS_TAKEN : RPC_ADDRESS_FAILED;

@@ -1,4 +1,4 @@
-/* listen.h - the sockets on which a server hears of new connections. */
+/* listen.h - a server's listening sockets. */
 #ifndef COORD_DAEMON_LISTEN_H
 #define COORD_DAEMON_LISTEN_H
 
@@ -10,7 +10,7 @@
 enum {
     RPC_WHY_BYTES = 256,
     RPC_ADDRESSES_BYTES = 512, /* a longer list is cut */
-    /* A name may have several addresses; and the UNIX socket. */
+    /* There is one listener for each address of a name, and one for the UNIX socket. */
     LISTENERS_MAX = 16,
 };
 
@@ -37,11 +37,11 @@ struct listeners {
     struct rpc_addresses addresses;
 };
 
-/* On `text` (host:port) and the abstract UNIX socket beside it, if there is one: on all of
- * it or, with `why` (RPC_WHY_BYTES), on nothing. [::] and 0.0.0.0 are all addresses of both
- * families. */
+/* Listens on `text` (host:port) and on the matching abstract UNIX socket, if there is one. If any
+ * socket fails, none stays open, and `why` (RPC_WHY_BYTES) has the reason. [::] and 0.0.0.0 mean
+ * all addresses of both families. */
 MUST_USE enum rpc_result listeners_open(const char *text, struct listeners *ret, char *why);
-/* The same without the UNIX socket. */
+/* Like listeners_open, but without the UNIX socket. */
 MUST_USE enum rpc_result listeners_open_tcp(const char *text, struct listeners *ret, char *why);
 void listeners_close(struct listeners *l);
 

@@ -12,7 +12,7 @@
 
 enum { PAGE_FAMILIES_MAX = 96 }; /* more are a bug */
 
-/* A zeroed one is empty. Names and descriptions are constants. */
+/* A page of metrics. A zeroed page is empty. Names and descriptions are constants. */
 struct page {
     const char *cell;    /* borrowed; if set, a label of each series that is added */
     struct buffer label; /* of the next series */
@@ -28,7 +28,7 @@ struct page *page_with(struct page *p, const char *key, const char *value);
 void page_gauge(struct page *p, const char *name, double value, const char *help);
 void page_counter(struct page *p, const char *name, double value, const char *help);
 void page_histogram(struct page *p, const char *name, const struct histogram *h, const char *help);
-/* Prints it, and releases its memory. */
+/* Prints the page, and releases its memory. */
 void page_finish(struct page *p, FILE *out);
 
 #endif

@@ -30,8 +30,9 @@ static bool is_finished(const char *text)
            (strncmp(text, "//", 2) == 0 && (text[2] == '\0' || lookalike_blanks(text + 2) > 0));
 }
 
-/* Returns the end of the text if there is no comment. A comment needs a blank before it, except a
- * "#" that no slash precedes: a path may contain these characters. */
+/* Returns where the comment starts, or the end of the text if there is none. A comment needs a
+ * blank before it, because a path may contain the same characters. The exception is a "#" with no
+ * slash before it. */
 static char *comment_start(char *text)
 {
     bool is_path = false;
@@ -46,8 +47,8 @@ static char *comment_start(char *text)
     return at;
 }
 
-/* `text` starts with a quote. A typographic quote closes only at the end of the value, because it
- * may be an apostrophe. */
+/* Returns the quote that closes the one at the start of `text`, or NULL. A typographic quote closes
+ * only at the end of the value, because it may be an apostrophe. */
 static char *closing_quote(char *text)
 {
     const struct lookalike opening = lookalike_first(text);

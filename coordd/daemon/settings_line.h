@@ -15,10 +15,11 @@ struct settings_line {
 
 /* Returns the first line of *rest, and sets *rest to the next, or to NULL after the last. */
 char *settings_line_next(char **rest);
-/* Returns NULL, or what is wrong; ret->key is then set if the line has a key. */
+/* Parses one line. Returns NULL, or a message that says what is wrong. Even then, ret->key is set
+ * if the line has a key. */
 const char *settings_line_parse(char *line, struct settings_line *ret);
-/* For a path without quotes: turns special spaces into plain ones. Returns NULL, or what looks like
- * the syntax of another file format. */
+/* Turns special spaces in an unquoted path into plain ones. Returns NULL, or a message if the path
+ * looks like the syntax of another file format. */
 const char *settings_line_bare_path(char *path);
 
 #endif

@@ -216,7 +216,8 @@ static bool check_name(const struct file *f, SSL_CTX *context, const struct tls_
     return fail(f, text, listed ? name : "");
 }
 
-/* The first error becomes the result of SSL_get_verify_result. */
+/* Verifies the peer's chain, but lets the handshake go on. The first error becomes the result of
+ * SSL_get_verify_result. */
 static int verify_and_continue(X509_STORE_CTX *check, void *unused)
 {
     (void)unused;
@@ -241,7 +242,8 @@ static int select_h2(SSL *ssl, const unsigned char **ret, unsigned char *ret_len
     return SSL_TLSEXT_ERR_OK;
 }
 
-/* The versions in openssl.cnf are defaults for other programs, and may exclude TLS 1.3. */
+/* Creates a context for TLS 1.3. It overrides the versions in openssl.cnf, which are defaults for
+ * other programs and may exclude TLS 1.3. */
 static SSL_CTX *context_new(void)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_method());

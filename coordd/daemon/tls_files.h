@@ -10,7 +10,8 @@
 /* A larger file is refused, and so is a crl.pem with more lists. */
 enum { TLS_FILE_BYTES_MAX = 16 * 1024 * 1024, TLS_FILE_LISTS_MAX = 256 };
 
-/* Changes when a file is written, replaced or removed, or gets another mode. */
+/* Returns a number that changes when one of the files is written, replaced or removed, or gets
+ * another mode. */
 uint64_t tls_files_version(const char *dir);
 uint64_t tls_file_version(uint64_t seed, const char *path);
 
@@ -19,19 +20,21 @@ BIO *tls_file_open(const char *path, char *why);
 
 /* Adds ca.pem, cert.pem and key.pem to a new context. Does not verify the certificate. */
 bool tls_files_read(SSL_CTX *context, const char *dir, char *why);
-/* From ca.pem, cert.pem and key.pem; NULL on failure. Its handshakes succeed whatever the peer's
- * certificate is, so that the peer can be told why it is refused: tls_check_peer must follow. */
+/* Creates a context from ca.pem, cert.pem and key.pem, or returns NULL. Its handshakes succeed
+ * whatever the peer's certificate is, so that the peer can be told why it is refused. The caller
+ * must therefore call tls_check_peer after each. */
 SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, uint32_t self,
                            char *why);
-/* The certificate of `context` and its CAs up to a trusted one; NULL if it is no longer valid. The
- * caller frees this stack and the next with their references. */
+/* Returns the certificate of `context` and its CAs up to a trusted one, or NULL if it is no longer
+ * valid. The caller frees the stack and its references. */
 STACK_OF(X509) * tls_files_chain(SSL_CTX *context);
-/* The CAs in ca.pem and in cert.pem. */
+/* Returns the CAs in ca.pem and in cert.pem. The caller frees the stack and its references. */
 STACK_OF(X509) * tls_files_cas(SSL_CTX *context);
-/* The lists in crl.pem, or none if it is absent; NULL on failure. tls_lists.h verifies them. */
+/* Returns the lists in crl.pem, an empty stack if the file is absent, or NULL on failure.
+ * tls_lists.h verifies them. */
 STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, char *why);
 
-/* An X509_V_ERR as an error, such as "has expired". */
+/* Describes an X509_V_ERR code in words, such as "has expired". */
 const char *tls_error_text(long error);
 
 #endif

@@ -10,7 +10,7 @@
 #define MEMBER_PREFIX "coord-member-"
 #define BLANKS        " \t\r\n"
 
-/* Advances *text. Returns 0 if it does not begin with a member id. */
+/* Reads a member id and advances *text. Returns 0 if the text does not begin with one. */
 static uint32_t read_id(const char **text)
 {
     char *end;
@@ -21,7 +21,7 @@ static uint32_t read_id(const char **text)
     return id <= CELL_ID_MAX ? (uint32_t)id : 0;
 }
 
-/* Returns the rest of the text, or NULL. */
+/* Reads one ID=NAME. Returns the rest of the text, or NULL on a syntax error. */
 static const char *read_member(const char *at, struct tls_member *m)
 {
     m->id = *at == '*' ? TLS_ANY_MEMBER : read_id(&at);

@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The C0 and C1 ranges, in valid UTF-8. */
+/* Returns whether the text, which is valid UTF-8, has a control character of the ranges C0 or
+ * C1. */
 static bool has_control(const unsigned char *text, int length)
 {
     for (int i = 0; i < length; i++) {

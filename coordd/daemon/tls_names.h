@@ -1,4 +1,5 @@
-/* tls_names.h - whom a certificate names. The certificate itself is verified elsewhere. */
+/* tls_names.h - finds the member or principal that a certificate names. The certificate itself is
+ * verified elsewhere. */
 #ifndef COORD_DAEMON_TLS_NAMES_H
 #define COORD_DAEMON_TLS_NAMES_H
 
@@ -21,27 +22,29 @@ struct tls_members {
         char name[TLS_NAME_BYTES];
     } list[TLS_MEMBERS_MAX];
     uint32_t count;
-    /* Of a Byzantine cell. Its members, and only they, also have the DNS name coord-byzantine. */
+    /* True in a Byzantine cell. Its members, and only they, also have the DNS name
+     * coord-byzantine. */
     bool byzantine;
 };
 
-/* 1=a.example,2=b.example, or *=NAME for all; "" is the empty list. */
+/* Parses a list such as 1=a.example,2=b.example, or *=NAME for all members. "" is the empty
+ * list. */
 bool tls_members_parse(const char *text, struct tls_members *ret, char why[TLS_WHY_BYTES]);
 bool tls_members_equal(const struct tls_members *a, const struct tls_members *b);
-/* False if the list lacks the id. */
+/* Writes the DNS name of member `id`. Returns false if the list lacks the id. */
 bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES]);
-/* The member that has this DNS name, or 0. Unless `wanted` is 0, only that member counts. */
+/* Returns the member that has this DNS name, or 0. Unless `wanted` is 0, only that member
+ * counts. */
 uint32_t tls_member_named(const struct tls_members *members, const char *dns, uint32_t wanted);
 
-/* The member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only that
- * member counts. */
+/* Returns the member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only
+ * that member counts. */
 uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted);
-/* Whether it is that of a member of a Byzantine cell. */
+/* Returns whether the certificate belongs to a member of a Byzantine cell. */
 bool tls_names_byzantine(const X509 *cert);
-/* member:N (member:0 for the name of all), else the only URI, else the CN. In a Byzantine cell, the
- * DNS name coord-operator makes that operator:NAME. Returns NULL, or an error such as "has no
- * name".
- */
+/* Writes the certificate's principal: member:N (member:0 for the name that all members share), else
+ * its only URI, else its CN. In a Byzantine cell, the DNS name coord-operator turns the name into
+ * operator:NAME. Returns NULL, or an error such as "has no name". */
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES]);
 

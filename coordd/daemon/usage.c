@@ -33,7 +33,7 @@ uint64_t usage_descriptors_max(void)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
-/* 0 if it is unknown. */
+/* Returns the resident memory of the process, or 0 if it is unknown. */
 static uint64_t resident_bytes(void)
 {
     char line[128] = "", *second;

@@ -4,10 +4,10 @@
 
 #include "coordd/daemon/page.h"
 
-/* Leaves out what /proc does not show. */
+/* Adds the metrics to the page, except those that /proc does not show. */
 void usage_describe(struct page *p);
 
-/* Two of them; 0 if it is unknown. */
+/* These return the number of open descriptors and its limit, or 0 if that is unknown. */
 uint64_t usage_open_descriptors(void);
 uint64_t usage_descriptors_max(void);
 

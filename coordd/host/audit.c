@@ -16,25 +16,25 @@
 #include "libcoord/base/units.h"
 
 enum {
-    SYNC_MS = 1000,             /* after a write: the replicated log shares the disk */
+    SYNC_MS = 1000,             /* delay of a sync, because the replicated log shares the disk */
     RETRY_MS = 1000,            /* after a failed write */
     FIELDS_MAX = 264,           /* of an entry; further ones are left out */
-    LINE_BYTES_MAX = 32 * 1024, /* a longer line is cut, ... */
-    REFUSAL_BYTES_MAX = 4096,   /* ... and a refusal earlier, for it is kept for a minute */
+    LINE_BYTES_MAX = 32 * 1024, /* a longer line is cut */
+    REFUSAL_BYTES_MAX = 4096,   /* refusals are cut earlier, as they are kept for a minute */
 };
 
 struct audit {
     const char *dir; /* borrowed */
     struct worker worker;
-    struct audit_queue queue; /* guarded */
-    bool wants_lines;         /* guarded: the thread sleeps until the queue changes */
+    struct audit_queue queue; /* guarded by the worker's mutex */
+    bool wants_lines;         /* guarded likewise; the thread sleeps until the queue changes */
 };
 
 struct output {
     const char *name;
     char path[PATH_MAX + 32];
     struct buffer *queued; /* in audit->queue */
-    struct buffer lines;   /* taken from there, and not written yet */
+    struct buffer lines;   /* taken from the queue, and not written yet */
     int64_t sync_at_ns;
     int error_told;
 };
@@ -88,8 +88,8 @@ static void output_write(struct output *o, bool is_last)
     }
 }
 
-/* Waits for work, and takes the queue's lines. After a failed write to either file they stay in the
- * queue, which bounds them. False at the end. */
+/* Waits for work, and takes the queue's lines. After a failed write to either file the lines stay
+ * in the queue, which limits their size. Returns false when the thread must end. */
 static bool take(struct audit *audit, struct writer *w)
 {
     bool failed = w->admin.lines.length > 0 || w->all.lines.length > 0;

@@ -46,7 +46,7 @@ static int rotate(const char *path)
     return error;
 }
 
-/* The length of the whole lines among the first `bytes`. */
+/* Returns the length of the whole lines within the first `bytes`. */
 static size_t whole_lines(const struct buffer *lines, size_t bytes)
 {
     const uint8_t *last = memrchr(lines->data, '\n', bytes < lines->length ? bytes : lines->length);

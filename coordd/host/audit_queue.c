@@ -37,7 +37,7 @@ void audit_queue_init(struct audit_queue *q)
     list_init(&q->due);
 }
 
-/* `times` 0 is left out. */
+/* Appends a line to the queue. The field `times` is left out if it is 0. */
 static void put_line(struct audit_queue *q, const char *text, uint64_t times,
                      struct audit_time time)
 {

@@ -14,7 +14,7 @@
 enum {
     AUDIT_REPEAT_MS = 60000,
     AUDIT_REPEATS_MAX = 1024,        /* distinct refusals; beyond it the oldest is written */
-    AUDIT_REFUSALS_PER_SECOND = 100, /* lines; further entries are dropped */
+    AUDIT_REFUSALS_PER_SECOND = 100, /* lines; further refusals are dropped */
     AUDIT_QUEUE_BYTES_MAX = 4 * 1024 * 1024, /* beyond it entries are dropped */
     AUDIT_QUEUE_BYTES_ADMIN = 1024 * 1024,   /* extra room for AUDIT_CLASS_ADMIN */
 };
@@ -27,7 +27,7 @@ struct audit_queue {
     struct buffer lines;       /* the writer takes it, together with admin_lines */
     struct buffer admin_lines; /* copies of the lines of AUDIT_CLASS_ADMIN */
     struct avl repeats;        /* recent refusals, by text */
-    struct list due;           /* the same, by deadline */
+    struct list due;           /* the same refusals, by deadline */
     int64_t second_ends_ns;
     uint32_t second_lines;
     uint64_t dropped;

@@ -11,7 +11,8 @@
 struct connection_quotas {
     uint64_t hash; /* the sum of the hashes of the copied records */
     pthread_mutex_t mutex;
-    /* Each pattern with its limit, also if that is none: the best match decides alone. */
+    /* Each pattern with its limit. Patterns without a limit are included, because the best match
+     * alone decides. */
     struct buffer packed;
 };
 

@@ -69,7 +69,7 @@ void host_set_name(struct host *h, const char *name)
     h->scope.cell = name;
 }
 
-/* Returns the previous one. */
+/* Installs another audit log, and returns the previous one. */
 static struct audit *replace_audit(struct host *h, struct audit *audit)
 {
     (void)pthread_mutex_lock(&h->audit_mutex);
@@ -105,7 +105,7 @@ static void check_security(void *context)
     LOG_ERROR("tls", log_text("text", text), log_text("so", remedy));
     (void)snprintf(h->transport.warnings[0], sizeof h->transport.warnings[0], "%s; %s", text,
                    remedy);
-    h->transport.warnings_count = 1; /* without TLS there are no others */
+    h->transport.warnings_count = 1; /* without TLS there are no other warnings */
 }
 
 int host_load(struct host *h)
@@ -212,7 +212,7 @@ static void take_refusal(void *context, const char *from, const char *who, const
     security_log_refusal(from, who, reason);
 }
 
-/* From a thread of the disk. */
+/* Wakes the network thread. A disk thread calls it. */
 static void wake(void *context)
 {
     struct host *h = context;
@@ -220,7 +220,7 @@ static void wake(void *context)
     port_wake(h->port);
 }
 
-/* From the checkpoint thread. */
+/* Makes the journal check the free space. The checkpoint thread calls it. */
 static void look_for_space(void *context)
 {
     journal_look(((struct host *)context)->driver.journal);
@@ -348,14 +348,14 @@ void host_disconnect(struct host *h, const char *text)
     h->driver.rpc = NULL;
 }
 
-/* The fault stays as it is: the watchdog may set it at any time. */
+/* The fault is not reset, because the watchdog may set it at any time. */
 void host_close(struct host *h)
 {
     struct driver *d = &h->driver;
     struct scope *outer = scope_enter(&h->scope);
     CHECK(d->rpc == NULL);
     backups_free(h->backups);
-    saver_free(d->saver); /* it speaks to the other */
+    saver_free(d->saver); /* first, because it calls the journal */
     journal_free(d->journal);
     audit_close(replace_audit(h, NULL));
     if (d->fault == 0)

@@ -60,8 +60,9 @@ void host_fail(struct host *h, int status)
         port_wake(port);
 }
 
-/* What is durable is not known any more, so nobody may hear another word of this member. If it is
- * damage, the next start finds it and asks the others for the state. */
+/* Stops the cell after a disk error. What is durable is no longer known, so this member must not
+ * send anything more. If a file is damaged, the next start finds that and asks the other members
+ * for the state. */
 static void fail_for_disk(struct host *h, enum store_result result, const char *why)
 {
     char so[128];
@@ -84,8 +85,8 @@ void host_log_failed(void *context, enum store_result result)
     fail_for_disk(h, result, store_why(h->loaded.store));
 }
 
-/* Damage that only writing meets, the next start would load beside, and meet again: so the file
- * goes now. Not the only one that there is. */
+/* A damaged checkpoint is set aside now, unless it is the cell's only copy. If only a write finds
+ * the damage, the next start would load the file and then fail in the same way. */
 void host_checkpoint_failed(void *context, enum store_result result)
 {
     struct host *h = context;
@@ -101,8 +102,8 @@ void host_disk_hung(void *context)
     host_fail(context, COORDD_EXIT_DISK_HUNG);
 }
 
-/* No clean-up: what is not durable by now must not become so. Only the verdict on an outdated
- * directory is saved, for the next start. */
+/* Ends a halted cell without any clean-up, because what is not durable by now must not become so.
+ * Only the verdict on an outdated directory is saved, for the next start. */
 static void *finish_halt(void *context)
 {
     struct host *h = context;

@@ -7,7 +7,8 @@
 #include "coordd/os/clock.h"
 #include "coordd/state/acl.h"
 
-/* The listening sockets do not follow `coordctl member move`. */
+/* Warns if `coordctl member move` has given this member another address, and makes it avoid
+ * leading. The listening sockets do not follow such a move. */
 static void notice_move(struct host *h)
 {
     const struct cell_member *self = cell_find(host_members(h), h->driver.self);
@@ -40,7 +41,8 @@ static void report_transport(struct host *h)
     h->loaded.engine->config->transport = &h->transport;
 }
 
-/* A restored member is easily started without the settings of the old ones. */
+/* Warns if the state has access lists but TLS is not required. A restored member is easily started
+ * without the settings of the old ones. */
 static void warn_if_exposed(struct host *h)
 {
     bool exposed =
@@ -71,7 +73,8 @@ uint64_t host_connection_quota(struct host *h, const char *principal)
     return connection_quotas_limit(h->connection_quotas, principal);
 }
 
-/* A spare in an added seat awaits none: the next seat may start only when this one is ready. */
+/* Returns whether this member is still waiting to become a voter. A spare in an added seat is not
+ * waiting: the next seat may start only when this one is ready. */
 static bool awaits_vote(const struct cell_config *list, const struct host_counters *c)
 {
     const struct cell_member *self = cell_find(list, c->self);

@@ -12,13 +12,13 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
-enum { SYNC_MS = 1000 }; /* after a write: the log's own syncs share the disk */
+enum { SYNC_MS = 1000 }; /* delay of a sync, because the log's own syncs share the disk */
 
 struct positions {
-    struct positions_file file; /* the thread's, like the next */
+    struct positions_file file; /* only the thread uses this field and the next */
     int error_told;
     struct worker worker;
-    struct buffer waiting; /* guarded; empty: nothing is new */
+    struct buffer waiting; /* guarded by the worker's mutex; empty: nothing is new */
 };
 
 static void report(struct positions *p, int error)
@@ -31,7 +31,7 @@ static void report(struct positions *p, int error)
                                "old copy of its directory"));
 }
 
-/* Waits for a table, for until_ns or for the end. False at the end. */
+/* Waits for a new table, for until_ns or for the stop. Returns false when the thread must end. */
 static bool take(struct positions *p, int64_t until_ns, struct buffer *table)
 {
     worker_lock(&p->worker);

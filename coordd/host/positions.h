@@ -1,5 +1,5 @@
-/* positions.h - loads the replica's table for rollback detection, and saves it on a thread of
- * its own. Only the latest table waits; no vote or answer waits for it. */
+/* positions.h - loads the replica's table for rollback detection, and saves it on a thread of its
+ * own. A newer table replaces one that is not saved yet. No vote or answer waits for the save. */
 #ifndef COORD_HOST_POSITIONS_H
 #define COORD_HOST_POSITIONS_H
 

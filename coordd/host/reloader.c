@@ -34,16 +34,17 @@ struct reloader {
     _Atomic uint64_t outgoing_version; /* rises when `outgoing` changes */
 
     /* The thread's own. */
-    struct tls_members members; /* the setting, as last read */
+    struct tls_members members; /* the setting tls_members, as last read */
     bool members_are_new;
     uint64_t config_version, shared_version;
     char config_why[SETTINGS_WHY_BYTES]; /* "" if the file could be read */
     bool has_bad_list;
-    int32_t days; /* in the last warning; INT32_MAX: none is due */
+    int32_t days; /* the days left at the last warning; INT32_MAX: none is due */
 
-    pthread_mutex_t mutex; /* for the rest */
-    /* Slices, one behind the other: bodies for the thread, and entries for the replicas. Beyond
-     * REVOCATIONS_BYTES_MAX in the first, further lists wait in the replica. */
+    pthread_mutex_t mutex; /* guards the fields below */
+    /* Sequences of slices: `incoming` has list bodies for the thread, and `outgoing` has entries
+     * for the replicas. Once `incoming` exceeds REVOCATIONS_BYTES_MAX, further lists wait in the
+     * replica. */
     struct buffer incoming, outgoing;
     struct tls_report report;
 };
@@ -75,7 +76,8 @@ static void take_cell_lists(struct reloader *r)
     log_cut(tls_settle(r->tls));
 }
 
-/* A pipe cannot be read twice. A Byzantine cell has no such setting. */
+/* Rereads the setting tls_members if the settings file has changed. It skips a pipe, which cannot
+ * be read twice, and a Byzantine cell, which has no such setting. */
 static void read_members(struct reloader *r)
 {
     struct serve_config next;
@@ -93,7 +95,8 @@ static void read_members(struct reloader *r)
     r->members_are_new = true;
 }
 
-/* New names may come with a new certificate, and then count from the moment that it does. */
+/* Reloads the certificate files and tls_members. New names may need a new certificate; they then
+ * take effect together with it. */
 static void reload(struct reloader *r)
 {
     read_members(r);
@@ -120,7 +123,8 @@ static void put_list(void *entries, const struct tls_shared_list *list)
                       list->until < 0 ? 0 : (uint64_t)list->until * 1000, list->body);
 }
 
-/* All lists are passed each time, so what the replica has not taken yet can go. */
+/* Offers the lists in force to the replicas. Each offer has all lists, so it replaces an earlier
+ * one that a replica has not taken yet. */
 static void share_lists(struct reloader *r)
 {
     struct buffer entries = BUFFER_INIT;
@@ -259,7 +263,8 @@ bool reloader_round(struct reloader *r, struct reloader_cell *cell)
     return cell->offered != r->outgoing_version && offer_lists(r, cell);
 }
 
-/* An invited member is named before it uses its token. */
+/* Warns of each member that tls_members lacks. That includes an invited member, so the warning
+ * comes before it uses its token. */
 static void warn_of_unlisted(struct reloader *r, const struct reloader_cell *cell,
                              struct tls_report *report)
 {
@@ -290,7 +295,7 @@ void reloader_look(struct reloader *r, const struct reloader_cell *cell,
     status->warnings_count = report.warnings_count;
 }
 
-/* ---- life ---- */
+/* ---- starting and stopping ---- */
 
 struct reloader *reloader_new(struct tls *tls, const struct serve_config *config)
 {
@@ -306,7 +311,7 @@ struct reloader *reloader_new(struct tls *tls, const struct serve_config *config
 
 void reloader_load(struct reloader *r, struct reloader_cell *cell)
 {
-    CHECK(!r->started); /* from then on the lists are the thread's */
+    CHECK(!r->started); /* after the start, only the thread may use the lists */
     pass_lists(r, cell);
     take_cell_lists(r);
 }

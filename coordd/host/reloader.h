@@ -10,7 +10,7 @@
 
 struct reloader;
 
-/* What the reloader knows of one cell; all but `engine` begins as zero. */
+/* The reloader's state for one cell. Every field but `engine` begins as zero. */
 struct reloader_cell {
     struct engine *engine; /* borrowed */
     uint64_t passed;       /* the last change of the replica's lists that the thread was given */

@@ -19,7 +19,7 @@ enum { REFUSAL_QUIET_MS = 60000 };
 void security_forbid_core_files(void)
 {
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-    /* The limit does not apply if core_pattern is a pipe. */
+    /* RLIMIT_CORE does not apply if core_pattern is a pipe. */
     int fd = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
     if (fd >= 0) {
         (void)!write(fd, "0", 1);

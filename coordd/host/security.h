@@ -16,8 +16,9 @@ enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };
 /* Writes the path of the TLS folder to `ret`: the setting tls_dir, or its default. */
 void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES]);
 
-/* Records in the member's directory whether TLS is required. True if it was, and the settings now
- * lack `tls` altogether, as after a reinstallation. Blocks on the disk. */
+/* Records in the member's directory whether TLS is required. Returns true if TLS was required
+ * before, and the settings now lack `tls` altogether, as after a reinstallation. Blocks on the
+ * disk. */
 bool security_has_lost_settings(const struct serve_config *config);
 
 /* Logs a refused connection, at most once a minute; the audit log has the others. Any thread may

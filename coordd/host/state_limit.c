@@ -22,9 +22,9 @@ static struct mark mark_of(const struct serve_config *set)
     return mark;
 }
 
-/* Checking a snapshot blocks the network thread for about 1 us a node. In a shared process that
- * must stay well below the neighbours' leases. The default cell may have been alone before, so it
- * only gives up what the others get. */
+/* Returns this cell's share of the process's limit `all`. Checking a snapshot blocks the network
+ * thread for about 1 us a node, and in a shared process that must stay well below the other cells'
+ * leases. The default cell may have been alone before, so it only gives up what the others get. */
 static uint64_t share_of(const struct serve_config *set, uint64_t all)
 {
     const uint64_t shared_bytes_max = 32 * MIB;
@@ -51,7 +51,8 @@ static uint64_t size_of(const struct engine *engine)
     return view.state_bytes;
 }
 
-/* A cell that has filled its limit is over it only by the writes that were under way. */
+/* Returns whether the state exceeds the limit by more than an eighth. A cell that has merely filled
+ * its limit exceeds it only by the writes that were under way. */
 static bool is_far_over(const struct engine *engine, uint64_t limit)
 {
     return size_of(engine) > limit + limit / 8;
@@ -96,8 +97,9 @@ static bool votes(const struct engine *engine)
     return self != NULL && self->role == MEMBER_VOTER;
 }
 
-/* At a promotion the leader counts the limit that was last reported. So a member reports the
- * larger one while it may need it, and decides when it votes. */
+/* Sets the limit of a member that does not vote yet. At a promotion the leader uses the limit that
+ * was last reported. So a member reports the larger limit while it may need it, and decides once it
+ * votes. */
 static void set_provisional_limit(const struct state_limit *l, struct engine *engine, bool is_lost)
 {
     bool may_need = is_lost || size_of(engine) > l->usual_bytes / 2;

@@ -15,7 +15,7 @@
 #include "libcoord/base/units.h"
 
 enum {
-    COMMITS_MIN = 3, /* the median of fewer says nothing of the disk */
+    COMMITS_MIN = 3, /* the median of fewer commits says nothing about the disk */
     FILES_SAMPLED = 100,
 };
 
@@ -52,7 +52,8 @@ static void look_at_disk(struct journal *journal, struct machine_status *to)
     to->disk_full = disk.low;
 }
 
-/* Listing 100,000 descriptors would stall the network thread. One poll tests evenly spaced ones. */
+/* Estimates how many descriptors are in use. Listing 100,000 would stall the network thread, so one
+ * poll tests an evenly spaced sample. */
 static void look_at_files(struct machine_status *to)
 {
     struct rlimit limit;

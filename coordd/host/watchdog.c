@@ -22,7 +22,7 @@ enum {
 
 struct observation {
     uint64_t id, waited_ms;
-    uint64_t backlog_mib; /* the largest seen while it waited */
+    uint64_t backlog_mib; /* the largest backlog seen during this operation */
     bool warned;
 };
 
@@ -33,7 +33,8 @@ struct watchdog {
     bool shutting_down;
 };
 
-/* The main thread takes no signal while it loads the directory. */
+/* Returns whether SIGTERM or SIGINT is pending. The main thread handles no signal while it loads
+ * the directory. */
 static bool is_stop_pending(void)
 {
     sigset_t set;
@@ -49,7 +50,8 @@ static bool is_hung(const struct watchdog *w, uint64_t waited_ms, uint64_t allow
            (w->shutting_down || is_stop_pending());
 }
 
-/* The operations share one disk, so an fsync of the log can wait behind that of a checkpoint. */
+/* Returns the size of all pending operations. They share one disk, so an fsync of the log can wait
+ * behind that of a checkpoint. */
 static uint64_t pending_mib(void)
 {
     uint64_t sum = 0;
@@ -58,7 +60,8 @@ static uint64_t pending_mib(void)
     return sum;
 }
 
-/* True if the operation has timed out. */
+/* Adds one tick to an operation's wait, and logs it if it is slow. Returns true if it has timed
+ * out. */
 static bool observe(const struct watchdog *w, struct observation *o, struct pending_io io)
 {
     if (io.id == 0 || io.id != o->id) {

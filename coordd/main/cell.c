@@ -11,7 +11,8 @@
 #include "coordd/os/relay.h"
 #include "libcoord/base/check.h"
 
-/* From any thread. There is no clean-up, because a fault allows none (host.h). */
+/* Exits the process when its last cell has ended. Any thread may call it. There is no clean-up,
+ * because a fault allows none (host.h). */
 static void cell_ended(void *context, int status)
 {
     struct process *p = context;
@@ -206,7 +207,8 @@ uint32_t cell_own_seat(const struct process_cell *c)
                        : cell_seat(host_members(c->host), host_identity(c->host)->self);
 }
 
-/* One certificate names one seat. */
+/* With TLS, all cells must give this server the same seat, because its one certificate names one
+ * seat. */
 int cell_check_seat(const struct process_cell *c)
 {
     const struct process *p = c->process;

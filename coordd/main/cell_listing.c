@@ -13,7 +13,8 @@ enum {
     ADDRESSES_MAX = 32,      /* further ones are left out */
 };
 
-/* Looks at the first byte, so that other requests are not decoded twice. */
+/* Returns whether the request is a ListCells. It checks the first byte, so that other requests are
+ * not decoded twice. */
 static bool is_request(struct slice bytes)
 {
     if (bytes.length == 0 || bytes.length > REQUEST_BYTES_MAX || bytes.data[0] != REQUEST_TAG)

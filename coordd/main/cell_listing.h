@@ -5,7 +5,8 @@
 
 #include "coordd/main/process.h"
 
-/* Fits host_options.intercept; the context is the process. */
+/* Answers the request, and returns true, if it is a ListCells. This is a host_options.intercept
+ * whose context is the process. */
 bool cell_listing_intercept(void *process, struct rpc *rpc, const struct replica_event *event);
 
 #endif

@@ -1,4 +1,5 @@
-/* process.h - what `coordd serve` has once, and its cells. startup.c builds it; serve.c runs it. */
+/* process.h - the process-wide state of `coordd serve`, and its cells. startup.c builds it; serve.c
+ * runs it. */
 #ifndef COORD_MAIN_PROCESS_H
 #define COORD_MAIN_PROCESS_H
 
@@ -16,15 +17,15 @@ struct supervisor {
     pthread_t thread;
     bool is_started;
     atomic_bool has_ended;
-    supervisor_errand *_Atomic errand; /* that it waits for */
+    supervisor_errand *_Atomic errand; /* the errand that the thread waits for */
 };
 
-/* One directory. It gets a new host and new settings at each start. */
+/* One directory of the process. It gets a new host and new settings at each start. */
 struct process_cell {
     struct process *process;     /* borrowed */
     char *dir;                   /* owned */
     bool is_found;               /* in cells_dir, and not given as --dir */
-    _Atomic enum cell_wish wish; /* that is in force */
+    _Atomic enum cell_wish wish; /* the wish in force */
     struct serve_config *config; /* owned */
     struct host *host;           /* owned */
     struct port_cell *place;     /* borrowed from the port */
@@ -36,19 +37,19 @@ struct process_cell {
     struct seating *seating; /* owned */
     bool is_empty;           /* a seat that counts as loaded, although its host is not */
 
-    /* For process_each. The thread of a cell with a fault may still write them. */
+    /* The fields of process_each. The thread of a cell with a fault may still write them. */
     void (*task)(struct process_cell *cell);
     atomic_bool is_done;
     struct store_identity peeked;
     int status;
     bool is_peeked, has_served;
     bool is_closed;                 /* no thread uses the host, so it can be freed */
-    char recorded[CELL_FILE_BYTES]; /* the default cell, as the directory has it */
+    char recorded[CELL_FILE_BYTES]; /* the default cell's name, as the directory records it */
 
     struct supervisor supervisor;
     enum cell_wish next_wish;
     struct serve_config *next_config; /* owned; for cell_renew */
-    bool had_member;                  /* at the last look */
+    bool had_member;                  /* the directory held a member at the last look */
 };
 
 struct process {
@@ -64,7 +65,7 @@ struct process {
     const char *listen;        /* borrowed from the settings, or the next field */
     char listed[CELL_ADDRESS_BYTES_MAX + 1];
     struct tls *tls;           /* owned; NULL: off */
-    struct reloader *reloader; /* owned; likewise */
+    struct reloader *reloader; /* owned; NULL without TLS */
     struct port *port;         /* owned */
 
     char *cells_dir; /* owned; resolved. NULL: none */
@@ -72,7 +73,7 @@ struct process {
     struct cell_path found;
     bool is_full; /* the last directory that was found got no place */
     atomic_bool is_ending;
-    int ending_fd; /* readable from then on */
+    int ending_fd; /* becomes readable once is_ending is set */
 };
 
 static inline bool process_is_shared(const struct process *p)
@@ -85,12 +86,13 @@ static inline bool cell_has_seats(const struct process_cell *c)
     return c->config->seating.seats_count > 0;
 }
 
-/* Loads the `count` cells from p->config on, opens the port, and opens the hosts. Returns an exit
- * status, and has logged a failure. The caller takes the process apart in any case. */
+/* Loads `count` cells, whose settings begin at p->config, opens the port, and opens the hosts.
+ * Returns an exit status, and logs any failure. The caller frees the process's parts in any
+ * case. */
 int process_start(struct process *p, uint32_t count);
 
-/* Runs `task` for each cell without a fault, and waits until each is done or has one. Several cells
- * get a thread each, so that a hung disk holds up only its own. */
+/* Runs `task` for each cell without a fault, and waits until each is done or has got a fault.
+ * Several cells get a thread each, so that a hung disk holds up only its own. */
 void process_each(struct process *p, void (*task)(struct process_cell *cell));
 
 /* ---- cell.c. An int is an exit status, and failures have been logged. ---- */
@@ -106,14 +108,15 @@ void cell_load(struct process_cell *c);
 bool cell_peek(struct process_cell *c);
 void cell_close(struct process_cell *c);
 
-/* Two running cells differ in name and in id. */
+/* Records the cell's name and id. It fails if another running cell has the same name or id. */
 int cell_identify(struct process_cell *c, const struct store_identity *own);
-/* False if it was removed, or another directory has taken its cell over. */
+/* Returns whether the cell is listed. It is not if it was removed, or if another directory has
+ * taken it over. */
 bool cell_is_shown(const struct process_cell *c);
-/* NULL unless it is down. */
+/* Returns why the cell is down, or NULL if it is not. */
 const char *cell_down_reason(const struct process_cell *c);
 
-/* While it is loaded. */
+/* These functions need a loaded cell. */
 const struct store_identity *cell_identity(struct process_cell *c);
 const char *cell_address(const struct process_cell *c);
 bool cell_is_at(const struct process_cell *c, const char *address);
@@ -121,9 +124,9 @@ uint32_t cell_own_seat(const struct process_cell *c);
 int cell_check_address(const struct process_cell *c);
 int cell_check_seat(const struct process_cell *c);
 
-/* Tells the port of a change. */
+/* Tells the port that the cell's state has changed. */
 void cell_publish(struct process_cell *c);
-/* Does so too, and opens the host if it is loaded. */
+/* Publishes the cell like cell_publish, and opens its host if it is loaded. */
 int cell_open(struct process_cell *c);
 
 #endif

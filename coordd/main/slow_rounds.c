@@ -14,7 +14,7 @@ void slow_rounds_count(struct slow_rounds *s, int64_t began_ns, int64_t now_ns)
     if (s->limit_ns == 0 || now_ns - s->sampled_ns < ms_to_ns(SAMPLE_MS))
         return;
     int64_t used_ns = clock_thread_ns();
-    if (s->sampled_ns != 0) /* the thread has also loaded the state */
+    if (s->sampled_ns != 0) /* the first reading includes the loading of the state */
         s->longest_cpu_ns = ns_max(s->longest_cpu_ns, used_ns - s->sampled_cpu_ns);
     s->longest_ns = ns_max(s->longest_ns, now_ns - began_ns);
     s->sampled_ns = now_ns;

@@ -13,11 +13,12 @@ enum { SLOW_ROUNDS_EVERY_MS = 1000 };
 struct slow_rounds {
     int64_t limit_ns;                   /* 0: nothing is logged */
     int64_t sampled_ns, sampled_cpu_ns; /* the last reading of the thread's CPU clock */
-    int64_t longest_ns, longest_cpu_ns; /* since the last line; they may be of two rounds */
+    /* The maxima since the last line; they may be of two rounds. */
+    int64_t longest_ns, longest_cpu_ns;
     int64_t log_at_ns;
 };
 
-/* After each round, on its thread. */
+/* Counts a round. Call it on the network thread after each round. */
 void slow_rounds_count(struct slow_rounds *s, int64_t began_ns, int64_t now_ns);
 
 #endif

@@ -1,9 +1,9 @@
-/* startup.c - from the settings to open hosts.
+/* startup.c - starts a process: turns the settings into open hosts.
  *
  *   peek -> load -> TLS -> the port -> open
  *
- * The port is opened last: who cannot serve yet is better refused than kept waiting, and whoever
- * stands on the port finds nothing half done.
+ * The port is opened last. A server that cannot serve yet should refuse clients rather than keep
+ * them waiting, and a client that connects finds nothing half done.
  *
  * A mistake in the settings stops the start. A fault in the data or the disk of one of several
  * cells ends only that cell, as it does later. */
@@ -66,7 +66,9 @@ void process_each(struct process *p, void (*task)(struct process_cell *cell))
 
 /* ---- the cells ---- */
 
-/* What may have failed while the process ran must not keep it from starting again. */
+/* Decides whether a cell's failure ends the whole start, and returns the status of the start. With
+ * several cells, only a mistake in the settings of a cell given as --dir does. Any other failure
+ * may have happened while the process ran, and must not keep it from starting again. */
 static int settle(struct process_cell *c, int status)
 {
     bool is_mistake = status == COORDD_EXIT_USAGE || status == COORDD_EXIT_LOCKED ||
@@ -111,7 +113,8 @@ static void read_files(void *cell)
     (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
 }
 
-/* Before anything is written. Why a directory cannot be read is found out by loading it. */
+/* Reads the directory's small files and its identity, before anything is written. If it cannot be
+ * read, loading it will show the reason. */
 static void peek(struct process_cell *c)
 {
     c->is_closed = false;
@@ -170,8 +173,9 @@ static int load_all(struct process *p)
 
 /* ---- the port ---- */
 
-/* The cell that gives the process its address and seat, or NULL. One cell may have moved its
- * member, so an address that this machine has comes first, and then that of the most cells. */
+/* Returns the cell that gives the process its address and seat, or NULL. One cell may have moved
+ * its member, so an address that this machine has comes first, and then the address that most cells
+ * have. */
 static const struct process_cell *choose_first(const struct process *p)
 {
     const struct process_cell *best = NULL, *end = p->cells + p->count;
@@ -211,7 +215,8 @@ static int check_fit(struct process_cell *c)
     return c->is_loaded && status == COORDD_EXIT_OK ? cell_check_seat(c) : status;
 }
 
-/* Before the port opens, so that the revocations in the states hold for the first connection. */
+/* Starts TLS. This precedes the opening of the port, so that the revocations in the states hold for
+ * the first connection. */
 static int start_tls(struct process *p, const struct process_cell *first)
 {
     const struct tls_config *tls = &p->config->tls;
@@ -230,8 +235,8 @@ static int start_tls(struct process *p, const struct process_cell *first)
                : fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
 }
 
-/* The listener knows no cell, and one cell must not limit the clients of another. So the most
- * generous quota holds. */
+/* Returns the principal's highest connection quota among the cells. The listener does not know a
+ * connection's cell, and one cell must not limit the clients of another. */
 static uint64_t connection_quota(void *context, const char *principal)
 {
     struct process *p = context;
@@ -264,8 +269,9 @@ static void take_warning(void *context, const char *text)
     LOG_WARNING("connections", log_text("text", text));
 }
 
-/* Debian maps a machine's own name to 127.0.1.1. Listening on all interfaces instead would expose
- * the server on networks that the operator did not choose. */
+/* Warns of a name that resolves only to loopback or to absent addresses. Debian maps a machine's
+ * own name to 127.0.1.1. Listening on all interfaces instead would expose the server on networks
+ * that the operator did not choose. */
 static void warn_about_addresses(const char *listen, const struct rpc_addresses *addresses)
 {
     if (addresses->loopback_only)

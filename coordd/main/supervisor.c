@@ -19,7 +19,8 @@
 
 enum { LOOK_MS = 500, WAIT_MS = 5, STOP_MS = 5000 };
 
-/* Runs `errand` on the network thread. False: the process ends instead. */
+/* Has the network thread run `errand`, and waits for it. Returns false if the process ends
+ * first. */
 static bool hand_over(struct process *p, struct supervisor *k, supervisor_errand *errand)
 {
     k->errand = errand;
@@ -28,7 +29,7 @@ static bool hand_over(struct process *p, struct supervisor *k, supervisor_errand
     return k->errand == NULL;
 }
 
-/* False: the process ends. */
+/* Pauses until the next look. Returns false if the process is ending. */
 static bool rest(const struct process *p)
 {
     (void)poll(&(struct pollfd){.fd = p->ending_fd, .events = POLLIN}, 1, LOOK_MS);
@@ -120,8 +121,8 @@ static void start(struct process_cell *c)
     (void)hand_over(p, &c->supervisor, open_or_fail);
 }
 
-/* A failed start is repeated only on request, or when the directory gets a member. False: the
- * directory has left cells_dir. */
+/* Starts or stops the cell as its directory asks. A failed start is repeated only on request, or
+ * when the directory gets a member. Returns false if the directory has left cells_dir. */
 static bool follow_directory(struct process_cell *c)
 {
     char text[CELL_FILE_BYTES];
@@ -167,7 +168,8 @@ static void join(struct supervisor *k)
     k->has_ended = false;
 }
 
-/* Only the finder's errands change what this reads. */
+/* Returns whether the directory has a supervisor. The finder may read these fields, because only
+ * its own errands change them. */
 static bool is_kept(const struct process *p, const char *dir)
 {
     for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++)
@@ -228,7 +230,8 @@ static void *keep_finding(void *process)
     return NULL;
 }
 
-/* Spells a --dir that is also in cells_dir as find does. */
+/* Resolves the path of a --dir in the way that find does, so that the two match if it is also in
+ * cells_dir. */
 static void resolve_parent(struct process_cell *c)
 {
     char *parent = check_strdup(c->dir), *name = check_strdup(c->dir);

@@ -9,11 +9,11 @@
 
 #include "coordd/main/process.h"
 
-/* Before the start: adds the directories of cells_dir. Returns an exit status. */
+/* Adds the directories in cells_dir, before the process starts. Returns an exit status. */
 int supervisors_find_cells(struct process *p);
-/* Several times a second. */
+/* Starts missing supervisors and runs their errands. Call it several times a second. */
 void keepers_look(struct process *p);
-/* A cell whose supervisor does not end in time gets a fault. */
+/* Stops the supervisors. A cell whose supervisor does not end in time gets a fault. */
 void keepers_stop(struct process *p);
 
 #endif

@@ -1,9 +1,9 @@
 /* turns.h - which cells get a step in one round of the network thread.
  *
  * A cell's step is bounded by its own budget, but 32 such steps would outlast a lease. So a round
- * has one slice for the cells whose last step was short, and one for the others. Within each group
- * the cells take turns, and at least one gets its step. A quiet cell therefore waits for one slice
- * and one step of the busy ones, however many they are. */
+ * has one time slice for the cells whose last step was short, and one for the others. Within each
+ * group the cells take turns, and at least one gets its step. A quiet cell therefore waits for one
+ * slice and one step of the busy ones, however many they are. */
 #ifndef COORD_MAIN_TURNS_H
 #define COORD_MAIN_TURNS_H
 
@@ -12,7 +12,7 @@
 
 enum { TURNS_CELLS_MAX = 32, TURNS_SLICE_MS = 5, TURNS_SHORT_MS = 1 };
 
-/* Begins as zero. */
+/* The state of the turns. It begins zeroed. */
 struct turns {
     uint32_t busy;    /* a bit for each cell whose last step was long */
     uint32_t next[2]; /* the cell that comes first among the quiet and among the busy ones */
@@ -22,7 +22,7 @@ struct turns {
 /* Does the cell's work, if it has any, and returns the time of its end. */
 typedef int64_t turns_step(void *context, uint32_t cell, int64_t now_ns);
 
-/* Returns the time of its end. */
+/* Runs one round, and returns the time of its end. */
 int64_t turns_round(struct turns *t, uint32_t count, int64_t now_ns, turns_step *step,
                     void *context);
 

@@ -19,7 +19,8 @@
 enum {
     WAIT_MS_MAX = 5000, /* for a sample; then the answer is 503 */
     WAIT_LOOK_MS = 5,
-    /* A sample also makes the log thread look at the disk, for the next one. */
+    /* A sample is taken this often even if nobody asks, because it also makes the log thread look
+     * at the disk for the next sample. */
     UNASKED_MS = 1000,
 };
 
@@ -27,7 +28,8 @@ struct metrics {
     struct http *http; /* owned */
     struct histogram rounds;
     int64_t sample_at_ns;
-    /* Requests draw rising numbers. The sample is younger than those up to `served`. */
+    /* Requests draw rising numbers from `asked`. The sample was taken after all requests up to
+     * `served`. */
     atomic_uint_least64_t asked, served;
     atomic_bool is_running, is_stopping;
     pthread_mutex_t mutex; /* guards *sample */
@@ -92,7 +94,8 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
 
 /* ---- the connections' threads ---- */
 
-/* A copy that the caller frees, or NULL. It polls, because waking it could block the other side. */
+/* Returns a copy of a fresh sample, which the caller frees, or NULL. It polls, because waking this
+ * thread could block the network thread. */
 static struct sample *wait_for_sample(struct metrics *m)
 {
     uint64_t number = ++m->asked;
@@ -109,7 +112,7 @@ static struct sample *wait_for_sample(struct metrics *m)
     return copy;
 }
 
-/* Why the cell fails the probe, or NULL. */
+/* Returns why the cell fails the probe, or NULL. */
 static const char *objection(const struct cell_sample *cell, bool of_readiness)
 {
     const struct host_counters *c = &cell->host;
@@ -126,7 +129,8 @@ static const char *objection(const struct cell_sample *cell, bool of_readiness)
     return c->view.cell_open ? fitness_objection(c->view.fitness) : "it is not founded yet";
 }
 
-/* A cell that is being added has no majority to lose, and waits for the other machines. */
+/* Returns whether a cell is being added to a running process. Such a cell has no majority to lose
+ * and waits for the other machines, so it does not count for readiness. */
 static bool is_being_added(const struct sample *s, const struct cell_sample *c)
 {
     bool has_founded = false;
@@ -135,8 +139,8 @@ static bool is_being_added(const struct sample *s, const struct cell_sample *c)
     return has_founded && c->host.open && !c->host.view.cell_open && c->host.view.awaited_count > 0;
 }
 
-/* A restart for the fault of one cell would interrupt all others. So /healthz looks at a cell only
- * if it is named. */
+/* Answers /healthz or /readyz. /healthz looks at a cell only if the request names it, because a
+ * restart for the fault of one cell would interrupt all others. */
 static enum http_status probe(const struct sample *s, bool of_readiness, const char *name,
                               FILE *body)
 {
@@ -183,7 +187,7 @@ static enum http_status answer(void *context, const char *path, const char *cell
     return status;
 }
 
-/* ---- life ---- */
+/* ---- starting and stopping ---- */
 
 int metrics_start(const struct serve_config *config, struct metrics **ret)
 {

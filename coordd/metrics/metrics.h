@@ -13,7 +13,7 @@
 
 struct metrics;
 
-/* Borrowed during metrics_look. */
+/* The objects from which a sample is taken. They are borrowed during metrics_look. */
 struct metrics_source {
     const struct port *port;
     struct tls *tls; /* NULL: off */
@@ -25,14 +25,14 @@ struct metrics_source {
     } cells[PORT_CELLS_MAX];
 };
 
-/* Returns an exit status, and has logged a failure. *ret is NULL if the settings have no address.
- * Until the first look, the server counts as starting. */
+/* Opens the metrics port. Returns an exit status, and logs any failure. *ret is NULL if the
+ * settings have no address. Until the first metrics_look, the server counts as starting. */
 int metrics_start(const struct serve_config *config, struct metrics **ret);
 /* Closes the port and its connections. Accepts NULL. */
 void metrics_stop(struct metrics *m);
 
 void metrics_count_round(struct metrics *m, int64_t took_ns);
-/* Several times a second. */
+/* Takes a sample if one is wanted. Call it several times a second. */
 void metrics_look(struct metrics *m, const struct metrics_source *source);
 
 #endif

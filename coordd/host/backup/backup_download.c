@@ -28,9 +28,9 @@ enum {
 struct backup_download {
     struct backup_feed feed;
     char path[PATH_MAX];
-    bool started; /* the thread */
+    bool started; /* the thread was started */
 
-    /* The backup thread's: */
+    /* Only the backup thread uses these fields. */
     int fd; /* -1: `why` says why there is no file */
     struct backup_info info;
     char why[BACKUP_WHY_BYTES];
@@ -40,8 +40,8 @@ struct backup_download {
     struct backup_minimum minimum;
     int64_t heard_ns;
     bool prepared;           /* the thread has the file, or an error */
-    uint64_t stream, offset; /* the request that the thread is to answer; stream 0: none */
-    struct blob *answer;     /* owned; to that request */
+    uint64_t stream, offset; /* the request that the thread must answer; stream 0: none */
+    struct blob *answer;     /* owned; the answer to that request */
 };
 
 static struct blob *pack(enum err status, const char *message, Coord__V1__BackupPiece *piece)
@@ -168,7 +168,7 @@ static void *run(void *context)
 
 /* ---- network thread ---- */
 
-/* The answer; NULL if the thread gives it. */
+/* Handles a request. Returns the answer, or NULL if the backup thread will give it. */
 static struct blob *admit(struct backup_download *d, uint64_t stream, const char *principal,
                           const Coord__V1__BackupRequest *q)
 {
@@ -214,7 +214,8 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
     blob_unref(answer);
 }
 
-/* A backup holds every node and every session's secret. Each piece is judged. */
+/* Refuses a request, and returns true, unless the principal administers "/". A backup holds every
+ * node and every session's secret, so the right is checked for each piece. */
 static bool denies(const struct backup_download *d, uint64_t stream, const char *principal)
 {
     const struct state *state = engine_state(d->feed.host->driver->engine);

@@ -100,7 +100,7 @@ void backup_feed_end(struct backup_feed *f)
 
 /* ---- network thread ---- */
 
-/* With 0 bytes, closes the reader. */
+/* Asks the checkpoint thread for the next chunk. With `bytes_max` 0, it closes the reader. */
 static void read_checkpoint(const struct backup_feed *f, uint64_t bytes_max)
 {
     struct effect e = {.kind = EFFECT_READ_CHECKPOINT, .token = f->token, .bytes_max = bytes_max};
@@ -108,7 +108,8 @@ static void read_checkpoint(const struct backup_feed *f, uint64_t bytes_max)
     saver_read(f->host->driver->saver, &e);
 }
 
-/* A follower's own chosen index does not show that it lags, or that it was just cut off. */
+/* Resolves minimum.current to the leader's chosen slot. A follower waits for fresh news from the
+ * leader, because its own chosen slot does not show that it lags, or that it was just cut off. */
 static void fix_current_slot(struct backup_feed *f, const struct replica_view *view)
 {
     if (f->minimum.current && (view->serving || view->leader_heard_ns > f->since_ns)) {
@@ -140,7 +141,7 @@ static void ask_for_checkpoint(struct backup_feed *f, uint64_t slot)
     enter(f, FEED_SAVING);
 }
 
-/* NULL, or why the backup fails. */
+/* Moves the feed through its phases. Returns NULL, or why the backup fails. */
 static const char *advance(struct backup_feed *f)
 {
     const char *refusal = backup_host_refusal(f->host);
@@ -178,7 +179,8 @@ const char *backup_feed_stall(const struct backup_feed *f)
     return "the disk of the backup hangs: it does not respond";
 }
 
-/* NULL, or why the reader must close. It harms nothing until a later checkpoint exists. */
+/* Returns why the reader must be closed, or NULL. An open reader does no harm until a later
+ * checkpoint exists. */
 static const char *eviction(const struct backup_feed *f)
 {
     struct replica_view view;

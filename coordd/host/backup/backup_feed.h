@@ -32,7 +32,8 @@ const char *backup_host_refusal(const struct backup_host *host);
 /* Set in the tokens of a backup's checkpoint reads, and never in the replica's. */
 #define BACKUP_TOKEN (UINT64_C(1) << 63)
 
-/* What a backup must contain. Some writes take no revision, but every write takes a slot. */
+/* The writes that a backup must contain. Some writes take no revision, but every write takes a
+ * slot. */
 struct backup_minimum {
     uint64_t revision, slot;
     bool current; /* the slot is the one that the leader next announces as chosen */

@@ -79,7 +79,8 @@ static void path_of(const struct backup_folder *f, time_t when, char path[BACKUP
     (void)snprintf(path, BACKUP_PATH_BYTES, "%s/%s%s", f->dir, f->prefix, suffix);
 }
 
-/* 0 unless it has exactly the name of one of this member's backups. */
+/* Returns the time in a file name, or 0 unless it is exactly the name of one of this member's
+ * backups. */
 static time_t time_of(const struct backup_folder *f, const char *name)
 {
     size_t length = strlen(f->prefix);
@@ -118,7 +119,7 @@ static bool survey(const struct backup_folder *f, time_t reference, struct backu
     return true;
 }
 
-/* Unlike the storage's directory_sync, this is hidden from the watchdog. */
+/* Syncs the folder. Unlike the storage's directory_sync, the watchdog does not see this call. */
 static bool sync_folder(const char *dir, char *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -154,8 +155,9 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
     return rename(f->partial, path) == 0 ? sync_folder(f->dir, why) : failed("create", path, why);
 }
 
-/* A file dated in the future counts as old as it is ahead. Otherwise the files of a clock that was
- * once wrong would stay for good, in place of newer backups. */
+/* Returns the time of the backup to delete next. A file dated in the future counts as being as old
+ * as it is ahead. Otherwise the files of a clock that was once wrong would stay for good, in place
+ * of newer backups. */
 static time_t first_to_delete(const struct backup_times *s, time_t now)
 {
     return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;

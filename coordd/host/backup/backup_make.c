@@ -32,7 +32,7 @@ static bool share_a_disk(const char *a, const char *b)
     return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev;
 }
 
-/* The first record holds the counters. */
+/* Returns the checkpoint's revision, which is in its first record with the other counters. */
 static uint64_t revision_in_first_chunk(const struct backup_feed *f)
 {
     struct reader r = reader_of(buffer_slice(&f->chunk));
@@ -46,7 +46,8 @@ static uint64_t revision_in_first_chunk(const struct backup_feed *f)
     return revision;
 }
 
-/* Gives up before the log runs short of space, if `reserve` is not NULL. */
+/* Copies the feed's chunks into the file. If `reserve` is not NULL, it gives up before the log runs
+ * short of space. */
 static bool copy_records(struct backup_feed *f, struct backup_writer *w, struct reserve *reserve,
                          struct backup_minimum minimum, char *why)
 {
@@ -79,8 +80,9 @@ static bool add_to_hash(void *context, struct slice key, struct slice value)
     return r->interruption == NULL;
 }
 
-/* The state hash shows that the file holds the state that was in memory. Loading the file, as
- * `coordd verify` does, would double the server's memory. */
+/* Reads the finished file and compares its hash with the state hash, which shows that it holds the
+ * state that was in memory. Loading the file, as `coordd verify` does, would double the server's
+ * memory. */
 static bool read_back(struct backup_feed *f, const char *path, char *why)
 {
     struct backup_file *file = NULL;

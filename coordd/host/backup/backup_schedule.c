@@ -24,10 +24,11 @@ struct backup_schedule {
     const struct backup_config *config; /* borrowed */
     struct backup_folder folder;
     struct backup_status status; /* guarded by the feed's mutex */
-    const char *logged;          /* the network thread's: the current stall, or NULL */
+    const char *logged;          /* the stall that was logged, or NULL; network thread only */
 };
 
-/* A time of 0 keeps the previous one. */
+/* Publishes the result of a backup in the status, and logs an error. A `time_ms` of 0 keeps the
+ * previous time. */
 static void report(struct backup_schedule *s, uint64_t time_ms, const char *error)
 {
     worker_lock(&s->feed.worker);
@@ -60,7 +61,7 @@ static bool back_up(struct backup_schedule *s)
     return true;
 }
 
-/* False if the server is stopping. */
+/* Sleeps until `due_ns`. Returns false if the server is stopping. */
 static bool sleep_until(struct backup_feed *f, int64_t due_ns)
 {
     struct worker *w = &f->worker;
@@ -133,7 +134,7 @@ void backup_schedule_round(struct backup_schedule *s, struct backup_status *ret_
     backup_feed_round(&s->feed);
     worker_lock(&s->feed.worker);
     *ret_status = s->status;
-    /* A thread that hangs cannot report. */
+    /* A backup thread that hangs cannot report that itself. */
     const char *stall = backup_feed_stall(&s->feed);
     worker_unlock(&s->feed.worker);
     if (stall != NULL)

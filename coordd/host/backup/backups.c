@@ -20,7 +20,8 @@ struct backups {
     struct backup_status status;
 };
 
-/* Looks at the first byte, so that other requests are not decoded twice. */
+/* Handles the request, and returns true, if it is a BackupRequest. It checks the first byte, so
+ * that other requests are not decoded twice. */
 static bool take_request(struct backups *b, uint64_t stream, const char *principal,
                          struct slice bytes)
 {
