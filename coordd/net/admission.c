@@ -22,7 +22,7 @@ enum {
     SETTINGS_MAX_HEADER_LIST_SIZE = 6,
 };
 
-/* The descriptors below which clients stay, and those below which members do. */
+/* Clients get descriptors below `all_end`, and members below `members_end`. */
 struct zones {
     int64_t all_end, members_end;
 };
@@ -52,8 +52,9 @@ enum zone admission_zone(int fd)
     return fd < z.members_end ? ZONE_MEMBERS : ZONE_NONE;
 }
 
-/* gRPC sends no headers before the server has answered, so a member is recognised by a value in
- * its SETTINGS frame. This only grants a descriptor; the greeting is checked as usual. */
+/* Returns whether a new connection seems to come from a member. gRPC sends no headers before the
+ * server has answered, so a member is recognised by a value in its SETTINGS frame. This only grants
+ * a descriptor; the greeting is checked as usual. */
 static bool looks_like_member(int fd)
 {
     static const uint8_t mark[SETTING_BYTES] = {
@@ -64,7 +65,8 @@ static bool looks_like_member(int fd)
     return length > 0 && memmem(said, (size_t)length, mark, sizeof mark) != NULL;
 }
 
-/* Returns whether the user needs no certificate. */
+/* Names the user at the other end of a UNIX socket. Returns whether that user needs no
+ * certificate. */
 static bool name_local_user(const struct admission *a, int fd, struct connection *c,
                             char who[TLS_NAME_BYTES])
 {
@@ -112,7 +114,7 @@ static bool exceeds_quota(const struct admission *a, struct verdict *v)
     return true;
 }
 
-/* If so, v->text says which limit the client has met. */
+/* Returns whether a new client connection exceeds a limit. If so, v->text says which. */
 static bool is_one_too_many(const struct admission *a, int fd, const struct connection *c,
                             struct verdict *v)
 {

@@ -1,8 +1,8 @@
 /* admission.h - decides who is at the other end of a connection, and whether it is served.
  *
- * A principal gets only a share (tally.h) of a server's connections and calls. Operators have no
- * share, and nor has `anonymous` at a server without TLS, where it is everybody. The members of a
- * Byzantine cell are no operators. */
+ * A principal gets only a share (tally.h) of a server's connections and calls. Operators are not
+ * limited to a share, and nor is `anonymous` at a server without TLS, where it stands for
+ * everybody. The members of a Byzantine cell are no operators. */
 #ifndef COORD_NET_ADMISSION_H
 #define COORD_NET_ADMISSION_H
 
@@ -13,11 +13,11 @@
 #define ADMISSION_WANTS_TLS "this cell wants TLS: set COORD_TLS"
 
 enum {
-    /* File descriptors that clients do not get: members, files and tools need some. With a
-     * low limit it is a quarter of that. */
+    /* The file descriptors that are kept from clients, because members, files and tools need some.
+     * With a low limit, a quarter of the limit is kept instead. */
     ADMISSION_KEPT_FILES = 256,
-    /* Connections of members beyond `connections_max`, for each cell; further ones count as
-       clients. */
+    /* Each cell's members may have this many connections beyond `connections_max`. Further ones
+     * count as clients. */
     ADMISSION_RESERVED_MAX = 64,
 };
 
@@ -25,17 +25,17 @@ struct admission {
     struct tls *tls; /* borrowed; NULL: off */
     uint32_t self;
     bool local_users;
-    uint32_t further_cells;   /* beside the first; each has its own members */
+    uint32_t further_cells;   /* the cells besides the first; each has its own members */
     uint32_t connections_max; /* 0: no limit */
     uint64_t (*quota)(void *context, const char *principal); /* on connections; may be NULL */
     void *quota_context;
     struct connection_counts *counts; /* borrowed; NULL: nothing is counted or limited */
 };
 
-/* Which connections may use a descriptor. */
+/* The connections that may use a descriptor: all, only those of members, or none. */
 enum zone { ZONE_ALL, ZONE_MEMBERS, ZONE_NONE };
 enum zone admission_zone(int fd);
-/* Every descriptor of a connection is below it. */
+/* Returns a number above every descriptor that a connection may have. */
 int admission_descriptors_end(void);
 
 struct verdict {
@@ -44,38 +44,40 @@ struct verdict {
     char text[REJECTION_TEXT_BYTES_MAX + 1]; /* if unauthenticated or full */
 };
 
-/* For a connection that has sent the preface, or finished its handshake on `socket`. If admitted,
- * it is added to connection.h, which takes `socket` over. */
+/* Decides whether to admit a connection that has sent the preface, or finished its handshake on
+ * `socket`. An admitted connection is registered in connection.h, which takes `socket` over. */
 struct verdict admission_decide(const struct admission *a, int fd, bool local,
                                 struct tls_socket *socket);
 
 /* Copies the dates of the peer's certificate, which is the first of `chain`. Accepts NULL. */
 void admission_note_dates(struct connection *c, const STACK_OF(X509) * chain);
 
-/* For a client whose calls come over `carrier`. `chain` may be NULL. */
+/* Decides whether to admit a client whose calls another member forwards over `carrier`. `chain` may
+ * be NULL. */
 struct verdict admission_decide_forwarded(const struct admission *a,
                                           const struct connection *carrier,
                                           const STACK_OF(X509) * chain, bool *ret_has_share);
 
-/* Whether the clients use more than so many eighths of `connections_max`, or of their descriptors.
- * All descriptors below `fd` are in use. */
+/* Returns whether the clients use more than `eighths`/8 of `connections_max`, or of their
+ * descriptors. All descriptors below `fd` are in use. */
 bool admission_exceeds_part(const struct admission *a, int fd, uint32_t eighths);
-/* The same for the quota of one principal. */
+/* Returns whether a principal uses more than `eighths`/8 of its connection quota. */
 bool admission_exceeds_part_of_quota(const struct admission *a, const char *principal,
                                      uint32_t eighths);
-/* The lowest that is free; the limit if none is. */
+/* Returns the lowest free descriptor, or the limit if none is free. */
 int admission_free_descriptor(void);
 
-/* May this connection carry the link of member `id`? */
+/* Returns whether this connection may carry the link of member `id`. */
 bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
                            char *why, size_t why_bytes);
-/* May it carry a call with this :authority? If only `tls = allow` permits that, the connection
- * counts as plain from now on. */
+/* Returns whether this connection may carry a call with this :authority. If only `tls = allow`
+ * permits that, the connection counts as plain from now on. */
 bool admission_allows_call(const struct admission *a, const struct connection *c,
                            struct slice authority);
 
 enum call_pool { CALLS_STREAMS, CALLS_HEALTH, CALLS_FORWARDED };
-/* Counts a call in the tallies, unless none of the `free_count` places is for its principal. */
+/* Counts a call in the tallies. Returns false if its principal's share leaves it none of the
+ * `free_count` places. */
 bool admission_begin_call(struct avl *calls, const struct connection *c, enum call_pool pool,
                           uint32_t free_count);
 void admission_end_call(struct avl *calls, const char *principal, enum call_pool pool);

@@ -28,7 +28,7 @@
 #include "libcoord/base/units.h"
 
 enum {
-    ORIGINS_MAX = 1024, /* addresses share a counter if they are as many */
+    ORIGINS_MAX = 1024, /* counters of callers by address; addresses may share one */
     TOKEN_HANDSHAKES = LISTENER_SILENT_MAX,
     TLS_FIRST_BYTE = 0x16,
     REJECTED_BYTES_MAX = 128 * 1024, /* a rejected caller that sends more is disconnected */
@@ -65,7 +65,7 @@ struct callers {
     uint32_t computing_count;
     struct list waiting; /* by deadline */
     struct list unused;
-    uint16_t origins[ORIGINS_MAX]; /* how many callers each has */
+    uint16_t origins[ORIGINS_MAX]; /* the number of callers from each origin */
     struct caller list[LISTENER_SILENT_MAX];
 };
 
@@ -75,7 +75,7 @@ static uint32_t origin_of(const struct sockaddr_storage *from)
 {
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)from;
     const struct sockaddr_in *v4 = (const struct sockaddr_in *)from;
-    struct slice about = slice_of(NULL, 0); /* those of UNIX sockets are one */
+    struct slice about = slice_of(NULL, 0); /* all UNIX sockets have the same origin */
     if (from->ss_family == AF_INET)
         about = slice_of(&v4->sin_addr, sizeof v4->sin_addr);
     else if (from->ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
@@ -109,7 +109,8 @@ static void hang_up(struct callers *all, struct caller *c)
     (void)close(fd);
 }
 
-/* Edge-triggered, so half a preface causes one event only. Each call reports the present state. */
+/* Waits for events on a caller's socket. The watch is edge-triggered, so half a preface causes only
+ * one event. Each call makes epoll report the present state again. */
 static void watch(struct callers *all, struct caller *c, uint32_t events)
 {
     struct epoll_event event = {.events = events | EPOLLET, .data.u32 = (uint32_t)(c - all->list)};
@@ -163,7 +164,8 @@ static void settle(struct callers *all, struct caller *c)
     }
 }
 
-/* False also if the caller does not read its answers. */
+/* Answers a rejected caller. Returns false if that fails, also because the caller does not read its
+ * answers. */
 static bool answer(struct caller *c, struct slice received)
 {
     struct tls_socket *socket = c->handshake.socket;
@@ -271,7 +273,8 @@ void callers_serve(struct callers *all, uint32_t token)
 
 /* ---- limits ---- */
 
-/* The preface may have arrived since the last epoll_wait, as when the process was stopped. */
+/* Ends the wait for a caller, after a last look: its preface may have arrived since the last
+ * epoll_wait, as when the process was stopped. */
 static void stop_waiting(struct callers *all, struct caller *c)
 {
     if (c->state == CALLER_SILENT)
@@ -317,7 +320,7 @@ void callers_add(struct callers *all, int fd, const struct sockaddr_storage *fro
     all->origins[c->origin]++;
     list_remove(&c->place);
     insert_by_deadline(all, c);
-    serve_silent(all, c); /* mostly the first bytes are here already */
+    serve_silent(all, c); /* the first bytes are usually here already */
     if (c->state == CALLER_SILENT)
         watch(all, c, EPOLLIN);
 }

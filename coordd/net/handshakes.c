@@ -15,7 +15,7 @@ struct handshakes {
     pthread_t threads[HANDSHAKE_THREADS_MAX];
     int threads_count;
     int ready_fd;          /* borrowed */
-    pthread_mutex_t mutex; /* for the rest */
+    pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t submitted;
     struct list begun, fresh, results;
     bool stopping;
@@ -30,8 +30,8 @@ static struct handshake *pop(struct list *queue)
     return container_of(first, struct handshake, place);
 }
 
-/* Under overload, clients give up waiting and connect again. Their old connections would delay the
- * new ones until those are given up too. */
+/* Returns whether the client has hung up. Under overload, clients give up waiting and connect
+ * again. Their old connections would delay the new ones until those are given up too. */
 static bool is_abandoned(const struct handshake *job)
 {
     struct pollfd socket = {.fd = job->fd, .events = POLLRDHUP};
@@ -41,7 +41,8 @@ static bool is_abandoned(const struct handshake *job)
 static void *run(void *handshakes)
 {
     struct handshakes *h = handshakes;
-    /* It preempts no other thread, but keeps its fair share: member links need handshakes too. */
+    /* With SCHED_BATCH this thread preempts no other, but keeps its fair share, because member
+     * links need handshakes too. */
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)pthread_mutex_lock(&h->mutex);
     while (!h->stopping) {

@@ -6,7 +6,7 @@
 #include "coordd/net/tls_socket.h"
 #include "libcoord/base/list.h"
 
-enum { HANDSHAKE_THREADS_MAX = 4 }; /* half of the cores, and at least one */
+enum { HANDSHAKE_THREADS_MAX = 4 }; /* half the cores are used, at least one */
 
 struct handshake {
     struct list place;
@@ -17,15 +17,17 @@ struct handshake {
 
 struct handshakes;
 
-/* The eventfd `ready_fd` is signalled for each result. NULL if no thread can be created. */
+/* Starts the threads, which signal the eventfd `ready_fd` for each result. Returns NULL if no
+ * thread can be created. */
 struct handshakes *handshakes_new(int ready_fd);
-/* Forgets what is still submitted. Accepts NULL. */
+/* Stops the threads, and drops the jobs that are still submitted. Accepts NULL. */
 void handshakes_free(struct handshakes *h);
 
-/* `job` is borrowed until it is taken. One that has `begun` goes first, so that under overload
- * handshakes finish and release their memory. One that has not fails if its client has hung up. */
+/* Submits a job, which is borrowed until handshakes_take returns it. A job that has `begun` goes
+ * first, so that under overload handshakes finish and release their memory. A fresh job fails if
+ * its client has hung up. */
 void handshakes_submit(struct handshakes *h, struct handshake *job, bool begun);
-/* NULL if there is no result. */
+/* Returns a finished job, or NULL if there is none. */
 struct handshake *handshakes_take(struct handshakes *h);
 
 #endif

@@ -23,10 +23,10 @@
 
 enum {
     EVENTS_MAX = 64,
-    AT_ONCE_MAX = 64, /* taken in before others are looked at */
+    AT_ONCE_MAX = 64, /* connections accepted before other events are handled */
     BUSY_PAUSE_MS = 5,
     TOKEN_STOP = CALLERS_TOKENS,
-    TOKEN_LISTENERS, /* and behind it, one each */
+    TOKEN_LISTENERS, /* the first of the listeners' tokens, one each */
 };
 
 struct listener_thread {
@@ -37,11 +37,11 @@ struct listener_thread {
     int epoll, stop; /* owned */
 
     struct callers *callers; /* owned */
-    int64_t pause_until_ns;  /* 0: it listens */
+    int64_t pause_until_ns;  /* 0: the listeners are not paused */
     int64_t quiet_until_ns;
 };
 
-/* ---- who comes ---- */
+/* ---- accepting ---- */
 
 static void watch_listeners(struct listener_thread *t, int operation, uint32_t events)
 {
@@ -60,7 +60,8 @@ static void tell_short(struct listener_thread *t)
     t->calls.is_short(t->context);
 }
 
-/* Returns the new descriptor of the connection. */
+/* Drops a waiting caller, so that the new connection `fd` can move to a lower descriptor. Returns
+ * the descriptor that the connection has then. */
 static int displace_silent(struct listener_thread *t, int fd)
 {
     if (!callers_make_room(t->callers))
@@ -77,7 +78,7 @@ static bool is_shortage(int error)
     return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
 
-/* False: nobody else is there, or can be taken in. */
+/* Accepts one connection. Returns false if none is waiting, or none can be accepted now. */
 static bool take_in(struct listener_thread *t, int listener)
 {
     if (callers_are_busy(t->callers)) {
@@ -95,7 +96,8 @@ static bool take_in(struct listener_thread *t, int listener)
             t->pause_until_ns = rpc_now_ns() + ms_to_ns(LISTENER_PAUSE_MS);
             watch_listeners(t, EPOLL_CTL_MOD, 0);
         }
-        return error != EAGAIN && !is_shortage(error); /* else it is about who called */
+        /* Other errors concern only that connection. */
+        return error != EAGAIN && !is_shortage(error);
     }
     enum zone zone = admission_zone(fd);
     if (zone != ZONE_ALL) {
@@ -104,7 +106,7 @@ static bool take_in(struct listener_thread *t, int listener)
         zone = admission_zone(fd);
     }
     if (zone == ZONE_NONE) {
-        /* Another member may have room: better refused than kept waiting. */
+        /* Refuse the client rather than keep it waiting, because another member may have room. */
         (void)close(fd);
         return true;
     }

@@ -8,16 +8,18 @@
 #include "coordd/net/net.h"
 
 enum {
-    /* Connections that are not admitted yet. At the bound the oldest goes, but first
-     * of all one of whoever has more than its share, a /64 of IPv6 or an address of IPv4. */
+    /* The most connections that are not admitted yet. At this limit the oldest is dropped, but
+     * first one from an origin that has more than LISTENER_SHARE. An origin is an IPv4 address or a
+     * /64 of IPv6. */
     LISTENER_SILENT_MAX = 1024,
     LISTENER_SHARE = 64,
     LISTENER_SILENT_MS = 5000,
-    /* Handshakes that wait for a thread. At the bound new connections stay in the listen queue. */
+    /* The most handshakes that wait for a thread. At this limit new connections stay in the listen
+     * queue. */
     LISTENER_HANDSHAKES_MAX = 512,
-    /* How long nobody is taken in after the system had no descriptor at all. */
+    /* No connection is accepted for this long after the system has run out of descriptors. */
     LISTENER_PAUSE_MS = 100,
-    LISTENER_QUIET_MS = 60000, /* between two words about that */
+    LISTENER_QUIET_MS = 60000, /* between two reports of such a shortage */
 };
 
 struct listener_thread;
@@ -25,18 +27,18 @@ struct listener_thread;
 struct listener_calls {
     /* Takes over a connected socket, which connection_find knows. */
     void (*pass)(void *context, int fd);
-    /* There are too few descriptors for new connections: told at once, then each
-     * LISTENER_QUIET_MS. */
+    /* Reports that there are too few descriptors for new connections. It is called at once, and
+     * then at most every LISTENER_QUIET_MS. */
     void (*is_short)(void *context);
     rpc_take_refusal *refused; /* may be NULL */
     struct admission admission;
 };
 
-/* Takes the listeners over, and begins. All calls come from a thread of its own. NULL:
- * the system gives no thread, or no descriptor; then the listeners are still the caller's. */
+/* Takes the listeners over, and starts the thread that makes all `calls`. Returns NULL if no thread
+ * or descriptor is available; the listeners then stay the caller's. */
 struct listener_thread *listener_thread_start(const struct listeners *listeners,
                                               const struct listener_calls *calls, void *context);
-/* Nobody listens any more, and no call comes. Accepts NULL. */
+/* Stops the thread and closes the listeners. No call comes after this. Accepts NULL. */
 void listener_thread_stop(struct listener_thread *t);
 
 #endif

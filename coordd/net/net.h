@@ -15,7 +15,8 @@ enum {
     RPC_METADATA_BYTES_MAX = 16 * 1024 + 67,
 };
 
-/* For the audit log; called from any thread. `who` may be empty, or only claimed. */
+/* Records a refused connection for the audit log. Any thread may call it. `who` may be empty, or an
+ * unverified claim. */
 typedef void rpc_take_refusal(void *context, const char *from, const char *who, const char *reason);
 
 int64_t rpc_now_ns(void); /* the lease clock */

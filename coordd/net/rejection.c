@@ -35,7 +35,7 @@ static void put_frame(struct buffer *out, uint8_t type, uint8_t flags, const uin
     buffer_put(out, payload.data, payload.length);
 }
 
-/* A literal field without indexing. */
+/* Appends a header field as an HPACK literal without indexing. */
 static void put_field(struct buffer *out, const char *name, const char *value)
 {
     buffer_put_u8(out, 0);

@@ -55,7 +55,7 @@ static void *lookup_run(void *lookup)
     return NULL;
 }
 
-/* NULL if no thread can be created. */
+/* Starts a lookup in its own thread. Returns NULL if no thread can be created. */
 static struct lookup *lookup_start(const struct address *name)
 {
     pthread_t thread;

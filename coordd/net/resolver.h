@@ -23,14 +23,15 @@ void resolver_free(struct resolver *r);
 /* Collects a finished lookup, and starts another if one is due. Returns the error text if the
  * collected lookup failed, otherwise NULL. */
 const char *resolver_refresh(struct resolver *r, int64_t now_ns);
-/* The address for the next attempt; successive calls cycle through all known addresses. NULL if
- * none is known yet. Borrowed until the next call. */
+/* Returns the address for the next attempt, or NULL if none is known yet. Successive calls cycle
+ * through all known addresses. The result is borrowed until the next call. */
 const struct address *resolver_next(struct resolver *r);
-/* Whether that address is the one that worked last or, if none has, the first of the name. */
+/* Returns whether the address from resolver_next is the one that worked last or, if none has, the
+ * first of the name. */
 bool resolver_is_preferred(const struct resolver *r);
-/* Records that the member answered at that address, which is then tried first. */
+/* Records that the member answered at the address from resolver_next, which is then tried first. */
 void resolver_confirm(struct resolver *r);
-/* Like the n-th resolver_next after that, but it changes nothing. */
+/* Returns what the n-th resolver_next after a resolver_confirm would, but changes nothing. */
 const struct address *resolver_pick(const struct resolver *r, uint32_t n);
 
 #endif

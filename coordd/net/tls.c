@@ -16,18 +16,18 @@ struct tls {
     char *dir; /* owned */
     uint32_t self;
     bool required, byzantine;
-    uint64_t version;               /* of the files when they were last read */
+    uint64_t version;               /* the files' version when they were last read */
     _Atomic uint64_t lists_version; /* at the last check of the connections */
-    /* Why those files are not in use; "" if they are. */
+    /* Why the certificate files and the lists, as last read, are not in use; "" if they are. */
     char context_why[TLS_WHY_BYTES], lists_why[TLS_WHY_BYTES];
     STACK_OF(X509) * chain;        /* owned: this member's certificate and its CAs */
     STACK_OF(X509) * cas;          /* owned: those of ca.pem and of `chain` */
     struct tls_lists *lists;       /* owned */
     struct tls_admitted *admitted; /* owned; only a Byzantine member loads it */
     _Atomic int64_t not_after;     /* UNIX time; the earliest of `chain` */
-    _Atomic int64_t not_before;    /* of the same certificate */
+    _Atomic int64_t not_before;    /* the start of that same certificate */
 
-    pthread_mutex_t mutex; /* for the rest */
+    pthread_mutex_t mutex; /* guards the fields below */
     SSL_CTX *context;      /* owned reference */
     struct tls_members members;
 };
@@ -54,7 +54,8 @@ static bool is_peer_unadmitted(void *tls, const SSL *ssl)
 
 /* ---- reloading ---- */
 
-/* Takes `context` over. */
+/* Puts a new context in use, unless its certificate has expired or is revoked. Takes `context` over
+ * in either case. */
 static void replace_context(struct tls *t, SSL_CTX *context, const struct tls_members *members)
 {
     STACK_OF(X509) *chain = tls_files_chain(context);
@@ -94,7 +95,8 @@ static bool reload_lists(struct tls *t)
     return lists != NULL;
 }
 
-/* The others have pinned the key that is in use, and would refuse the next link. */
+/* Returns whether a Byzantine member's new context has another key. The other members have pinned
+ * the key that is in use, and would refuse the next link. */
 static bool changes_pinned_key(const struct tls *t, const SSL_CTX *context)
 {
     return t->byzantine && t->context != NULL &&
@@ -228,7 +230,8 @@ void tls_report(struct tls *t, struct tls_report *report)
         tls_report_ca(report, sk_X509_value(t->chain, i), NULL);
     for (int i = 0; i < sk_X509_num(t->cas); i++) {
         const X509 *ca = sk_X509_value(t->cas, i);
-        if (tls_days_until(tls_seconds(X509_get0_notAfter(ca))) >= 0) /* else it was left behind */
+        /* An expired CA is only a leftover. */
+        if (tls_days_until(tls_seconds(X509_get0_notAfter(ca))) >= 0)
             tls_report_ca(report, ca, t->cas);
     }
     tls_lists_report(t->lists, t->cas, report);

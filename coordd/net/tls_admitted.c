@@ -24,7 +24,7 @@ enum {
 struct tls_admitted {
     const char *dir; /* borrowed */
     char path[TLS_PATH_BYTES];
-    uint64_t version; /* of the file when it was last read */
+    uint64_t version; /* the file's version when it was last read */
     char why[TLS_WHY_BYTES], hash[KEY_DIGITS + 1];
 
     pthread_mutex_t mutex; /* for `entries` */
@@ -32,7 +32,7 @@ struct tls_admitted {
     _Atomic bool is_enforced, is_unusable;
 };
 
-/* One digest stands for the key, the name, and the role that is part of the principal. */
+/* Computes an entry: one digest of the key and the principal, which has the name and the role. */
 static void make_entry(const uint8_t key[DIGEST_BYTES], const char *principal,
                        uint8_t ret[DIGEST_BYTES])
 {
@@ -59,7 +59,8 @@ static char *trim(char *text)
     return text + strspn(text, " \t");
 }
 
-/* A name may have blanks, so two entries without a line feed between them would pass as one. */
+/* Returns whether a name contains something like a key. A name may have blanks, so two entries
+ * without a line feed between them would otherwise pass as one. */
 static bool has_key_inside(const char *name)
 {
     for (const char *at = strpbrk(name, " \t"); at != NULL; at = strpbrk(at + 1, " \t"))
@@ -68,7 +69,8 @@ static bool has_key_inside(const char *name)
     return false;
 }
 
-/* Returns NULL, or what is wrong. The key comes last, so a line that was cut short is invalid. */
+/* Adds a line's entry. Returns NULL, or what is wrong with the line. The key comes last, so a line
+ * that was cut short is invalid. */
 static const char *parse_line(char *line, struct buffer *entries)
 {
     char principal[TLS_NAME_BYTES];
@@ -99,7 +101,7 @@ static const char *parse_line(char *line, struct buffer *entries)
     return NULL;
 }
 
-/* Sets a->why if the file is unusable. */
+/* Adds the entries of all lines, and sets a->why if the file is unusable. */
 static void parse_file(struct tls_admitted *a, BIO *file, struct buffer *entries)
 {
     char line[LINE_BYTES];
@@ -144,8 +146,9 @@ static bool has_ca(const char *dir)
     return access(path, F_OK) == 0;
 }
 
-/* A link to a missing file counts as an unusable file. While the whole folder is gone, as during
- * its exchange, the server keeps the rule that it has. */
+/* Returns whether admitted.txt is absent. A link to a missing file counts as an unusable file
+ * instead. While the whole folder is gone, as during its exchange, the server keeps the rule that
+ * it has. */
 static bool is_absent(const struct tls_admitted *a)
 {
     struct stat about;
@@ -154,7 +157,7 @@ static bool is_absent(const struct tls_admitted *a)
     return lstat(a->path, &about) != 0 && errno == ENOENT && (!a->is_enforced || has_ca(a->dir));
 }
 
-/* Returns the file's entries, or none with a->why. */
+/* Returns the file's entries. If it is unusable, the result is empty and a->why is set. */
 static struct buffer read_entries(struct tls_admitted *a)
 {
     struct buffer entries = BUFFER_INIT;
@@ -169,7 +172,7 @@ static struct buffer read_entries(struct tls_admitted *a)
     return entries;
 }
 
-/* Takes `entries` over. */
+/* Puts `entries` in force, and takes the buffer over. */
 static void enforce(struct tls_admitted *a, struct buffer entries)
 {
     uint8_t digest[DIGEST_BYTES];
@@ -251,7 +254,7 @@ const char *tls_admitted_refusal(const struct tls_admitted *a)
     return "is not admitted: this member's admitted.txt has no line with its role, name and key";
 }
 
-/* ---- life ---- */
+/* ---- creating and freeing ---- */
 
 struct tls_admitted *tls_admitted_new(const char *dir)
 {

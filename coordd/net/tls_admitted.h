@@ -13,19 +13,21 @@
 
 struct tls_admitted;
 
-/* Until the first reload, it admits everybody. `dir` is borrowed. */
+/* Creates the set, which admits everybody until the first reload. `dir` is borrowed. */
 struct tls_admitted *tls_admitted_new(const char *dir);
 void tls_admitted_free(struct tls_admitted *a);
 
-/* For any thread. Returns whether the holder of this certificate, which may be NULL, is let in. */
+/* Returns whether the holder of this certificate, which may be NULL, is admitted. Any thread may
+ * call it. */
 bool tls_admitted_has(struct tls_admitted *a, const X509 *cert);
-/* For any thread. Returns why a certificate is not let in, as the end of a sentence about it. */
+/* Returns why a certificate is not admitted, as the end of a sentence about it. Any thread may call
+ * it. */
 const char *tls_admitted_refusal(const struct tls_admitted *a);
 
 /* ---- for one thread at a time ---- */
 
-/* Reads the file if it has changed or was unusable. Returns whether other users are admitted now.
- */
+/* Reads the file if it has changed or was unusable. Returns whether the set of admitted users has
+ * changed. */
 bool tls_admitted_reload(struct tls_admitted *a);
 /* Returns why the file is unusable, or "". */
 const char *tls_admitted_why(const struct tls_admitted *a);

@@ -42,7 +42,8 @@ size_t tls_chain_bytes(const struct tls_socket *s)
     return bytes;
 }
 
-/* Takes the first certificate from *rest. To be freed; NULL: malformed. */
+/* Takes the first certificate from *rest, without decoding its key. Returns NULL if it is
+ * malformed. The caller frees it. */
 static X509 *take_without_key(struct tls_parsed *parsed, struct slice *rest)
 {
     const unsigned char *at = rest->data;
@@ -56,7 +57,7 @@ static X509 *take_without_key(struct tls_parsed *parsed, struct slice *rest)
     return cert;
 }
 
-/* The same, with its key. */
+/* Like take_without_key, but decodes the key too, and uses the cache. */
 static X509 *take_ca(struct tls_parsed *parsed, struct slice *rest)
 {
     const unsigned char *at = rest->data;

@@ -1,4 +1,5 @@
-/* tls_chain.h - a client's verified certificates as bytes, on their way to another member. */
+/* tls_chain.h - packs a client's verified certificates into bytes, to send them to another
+ * member. */
 #ifndef COORD_NET_TLS_CHAIN_H
 #define COORD_NET_TLS_CHAIN_H
 
@@ -7,11 +8,12 @@
 #include "coordd/net/tls_socket.h"
 #include "libcoord/base/bytes.h"
 
-enum { TLS_PARSED_MAX = 256 }; /* a certificate replaces the one with the same hash */
+enum { TLS_PARSED_MAX = 256 }; /* cache slots; a certificate replaces the one in its slot */
 
-/* OpenSSL 3 takes up to 0.8 ms to decode a public key, and after an election all clients come at
- * once. So their CAs are decoded only once, and their own keys not at all: the forwarder has
- * verified the handshake. Begins zeroed; for one thread. */
+/* A cache of decoded CAs, which begins zeroed and belongs to one thread. OpenSSL 3 takes up to 0.8
+ * ms to decode a public key, and after an election all clients come at once. So their CAs are
+ * decoded only once, and their own keys not at all, because the forwarder has verified the
+ * handshake. */
 struct tls_parsed {
     struct buffer bytes[TLS_PARSED_MAX];
     X509 *certs[TLS_PARSED_MAX]; /* owned */
@@ -20,11 +22,12 @@ struct tls_parsed {
 };
 void tls_parsed_release(struct tls_parsed *parsed);
 
-/* The peer's certificate and then its CAs, in DER. */
+/* Returns the peer's certificate and then its CAs, in DER. */
 struct buffer tls_chain_pack(const struct tls_socket *s);
-/* The length of that buffer. */
+/* Returns the length of the result of tls_chain_pack. */
 size_t tls_chain_bytes(const struct tls_socket *s);
-/* To be freed before `parsed`; NULL if the bytes are malformed. The first has no public key. */
+/* Decodes a packed chain, or returns NULL if the bytes are malformed. The first certificate has no
+ * public key. Free the result before `parsed`. */
 STACK_OF(X509) * tls_chain_unpack(struct tls_parsed *parsed, struct slice packed);
 
 #endif

@@ -36,7 +36,8 @@ void tls_list_init(struct tls_list *list, X509_CRL *crl)
     ASN1_INTEGER *any = ASN1_INTEGER_new();
     *list = (struct tls_list){.crl = crl};
     CHECK(any != NULL && X509_CRL_digest(crl, EVP_sha256(), list->digest, NULL));
-    /* The first lookup sorts the entries, so it must not run beside another thread's loop. */
+    /* The first lookup sorts the entries. It is done now, before another thread can iterate over
+     * them. */
     (void)X509_CRL_get0_by_serial(crl, NULL, any);
     ASN1_INTEGER_free(any);
     set_rank(list);
@@ -62,7 +63,8 @@ static void put_string(struct buffer *to, const ASN1_STRING *s)
     buffer_put_slice(to, slice_of(ASN1_STRING_get0_data(s), (size_t)ASN1_STRING_length(s)));
 }
 
-/* A CA may divide its certificates among several lists (5.2.5), and issue deltas (5.2.4). */
+/* The series includes the scope, because a CA may divide its certificates among several lists
+ * (5.2.5), and issue deltas (5.2.4). */
 void tls_list_set_signer(struct tls_list *list, X509 *ca)
 {
     struct buffer facts = BUFFER_INIT;

@@ -13,10 +13,10 @@ struct held {
     struct tls_list list;
     bool in_file;
     enum {
-        HELD_NEWEST,    /* of its series, or its CA is unknown */
-        HELD_RIVAL,     /* of another history of its CA: in force beside the newest */
+        HELD_NEWEST,    /* the newest of its series, or its CA is unknown */
+        HELD_RIVAL,     /* from another history of its CA; in force beside the newest */
         HELD_COVERED,   /* a newer list has all its entries */
-        HELD_SUCCEEDED, /* a newer list has dropped some of them */
+        HELD_SUCCEEDED, /* a newer list has dropped some of its entries */
     } standing;
 };
 
@@ -24,7 +24,7 @@ struct tls_lists {
     uint64_t version;
     bool is_unsettled;
 
-    pthread_mutex_t mutex; /* for the rest */
+    pthread_mutex_t mutex; /* guards the fields below */
     struct held *held;     /* owned; in the order of arrival */
     uint32_t count;
     struct seen {
@@ -101,7 +101,8 @@ void tls_lists_see_chain(struct tls_lists *l, const STACK_OF(X509) * chain)
 
 /* ---- changes ---- */
 
-/* Takes `list` over, and returns the place that has its content. */
+/* Stores `list` unless an equal one is held already, and returns the stored entry. Takes `list`
+ * over. */
 static struct held *hold(struct tls_lists *l, struct tls_list *list)
 {
     l->is_unsettled = true;
@@ -118,7 +119,8 @@ static struct held *hold(struct tls_lists *l, struct tls_list *list)
     return &l->held[l->count - 1];
 }
 
-/* A renewed certificate of the CA replaces the earlier one. */
+/* Makes `ca` the list's signer if it has signed the list. A renewed certificate of the CA replaces
+ * the earlier one. */
 static void try_signer(struct tls_lists *l, struct held *h, X509 *ca)
 {
     const X509 *known = h->list.signer;
@@ -164,7 +166,8 @@ bool tls_lists_add(struct tls_lists *l, struct slice body)
     return sound;
 }
 
-/* The CAs that were seen since this UNIX time. The caller frees the stack and its references. */
+/* Returns the CAs that were seen since this UNIX time. The caller frees the stack and its
+ * references. */
 static STACK_OF(X509) * seen_since(struct tls_lists *l, int64_t since)
 {
     STACK_OF(X509) *cas = sk_X509_new_null();

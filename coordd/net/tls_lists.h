@@ -16,7 +16,7 @@
 #include "libcoord/base/bytes.h"
 
 enum {
-    TLS_SEEN_CAS_MAX = 64, /* the one that was seen longest ago is forgotten */
+    TLS_SEEN_CAS_MAX = 64, /* beyond this, the least recently seen CA is forgotten */
     TLS_ORPHANS_MAX = 64,  /* lists of unknown CAs that have left crl.pem; the oldest goes */
 };
 
@@ -30,15 +30,16 @@ bool tls_lists_revoke(struct tls_lists *l, const STACK_OF(X509) * chain, int pla
 /* Remembers the CAs of a verified chain. */
 void tls_lists_see_chain(struct tls_lists *l, const STACK_OF(X509) * chain);
 
-/* The lists that crl.pem holds now; earlier ones stay in force. Takes `lists` over. */
+/* Sets the lists that crl.pem holds now. Earlier ones stay in force. Takes `lists` over. */
 void tls_lists_set_file(struct tls_lists *l, STACK_OF(X509_CRL) * lists);
-/* Adds the body of a tls_shared_list. False: it is malformed, or its signature is wrong. */
+/* Adds the body of a tls_shared_list. Returns false if it is malformed, or its signature is
+ * wrong. */
 bool tls_lists_add(struct tls_lists *l, struct slice body);
-/* After those two, and now and then: finds the lists' signers among `cas` and the CAs that were
- * seen, and drops what is outdated. */
+/* Finds the lists' signers among `cas` and the CAs that were seen, and drops outdated lists. Call
+ * it after tls_lists_set_file or tls_lists_add, and now and then. */
 void tls_lists_settle(struct tls_lists *l, const STACK_OF(X509) * cas);
 
-/* Changes with the lists in force. */
+/* Returns a number that changes with the lists in force. */
 uint64_t tls_lists_version(const struct tls_lists *l);
 /* Whether crl.pem lacks a newer list that is in force. */
 bool tls_lists_outdate_file(const struct tls_lists *l);

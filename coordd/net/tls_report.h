@@ -23,9 +23,9 @@ void tls_report_ca(struct tls_report *r, const X509 *ca, const STACK_OF(X509) * 
 /* Warns if the list is in the last quarter of its life, and ends soon. */
 void tls_report_list(struct tls_report *r, const X509_CRL *list);
 
-/* UNIX time; 0 for NULL. */
+/* Converts to UNIX time. Returns 0 for NULL. */
 int64_t tls_seconds(const ASN1_TIME *time);
-/* Whole days from now until this UNIX time; negative after it. */
+/* Returns the whole days from now until this UNIX time; negative after it. */
 int32_t tls_days_until(int64_t end);
 
 struct tls_name {

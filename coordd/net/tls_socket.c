@@ -22,7 +22,7 @@ struct tls_socket {
     int error;    /* not 0: the connection has failed with this errno */
     bool drained; /* the kernel had nothing more at the last read */
     bool distrusted;
-    uint32_t key_updates; /* in the second `key_updates_at` */
+    uint32_t key_updates; /* counted in the second `key_updates_at` */
     time_t key_updates_at;
     size_t overhead_bytes;
     const char *failure; /* static */
@@ -119,8 +119,8 @@ void tls_socket_free(struct tls_socket *s)
     free(s);
 }
 
-/* SSL_get_error blames the connection for any error in the thread's queue, and other code may have
- * left one there. Looking is cheaper than clearing. */
+/* Empties the thread's error queue. SSL_get_error blames the connection for any error there, and
+ * other code may have left one. Peeking first is cheaper than always clearing. */
 static void forget_errors(void)
 {
     if (ERR_peek_error() != 0)
@@ -138,7 +138,8 @@ static enum tls_step step_after(struct tls_socket *s, int result)
     return TLS_STEP_FAILED;
 }
 
-/* OpenSSL calls it when its handshake state changes, so not for application data. */
+/* Fails a connection that updates its key too often. OpenSSL calls this when its handshake state
+ * changes, so not for application data. */
 static void limit_key_updates(const SSL *ssl, int where, int result)
 {
     struct tls_socket *s = BIO_get_data(SSL_get_rbio(ssl));
@@ -209,7 +210,7 @@ static ssize_t unlock_with(struct tls_socket *s, size_t count)
     return -1;
 }
 
-/* Returns false if nothing more can be read now. */
+/* Reads plaintext into one piece. Returns false if nothing more can be read now. */
 static bool fill(struct tls_socket *s, const struct iovec *piece, size_t *total)
 {
     for (size_t at = 0, count = 0; at < piece->iov_len; at += count) {

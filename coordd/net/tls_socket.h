@@ -13,7 +13,8 @@ enum {
     TLS_KEY_BYTES = 65, /* an uncompressed point of P-256 */
     /* A peer that sends this much in a row without application data is disconnected. */
     TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
-    /* So is one that changes its key more often: each change costs the reading thread time. */
+    /* A peer that changes its key more often than this is disconnected, because each change costs
+     * the reading thread time. */
     TLS_KEY_UPDATES_PER_SECOND = 32,
 };
 
@@ -25,21 +26,24 @@ struct tls_socket;
 struct tls_socket *tls_socket_new(SSL_CTX *context, int fd, bool accepts);
 void tls_socket_free(struct tls_socket *s);
 
-/* Reads nothing beyond the handshake, so the first application data makes `fd` readable. */
+/* Advances the handshake. It reads nothing beyond the handshake, so the first application data
+ * makes `fd` readable. */
 enum tls_step tls_socket_handshake(struct tls_socket *s);
-/* OpenSSL's reason for TLS_STEP_FAILED; NULL if the connection just ended. */
+/* Returns OpenSSL's reason for TLS_STEP_FAILED, or NULL if the connection just ended. */
 const char *tls_socket_failure(const struct tls_socket *s);
-/* For the peer's certificates, which do not change after the handshake. */
+/* Returns the SSL object, only for reading the peer's certificates, which do not change after the
+ * handshake. */
 const SSL *tls_socket_ssl(const struct tls_socket *s);
 
-/* The point in the peer's certificate; zeros if its key has another form. */
+/* Writes the P-256 point in the peer's certificate, or zeros if its key has another form. */
 void tls_socket_peer_key(const struct tls_socket *s, uint8_t ret[TLS_KEY_BYTES]);
 
-/* Call it until it fails with EAGAIN or reports 0 in TCP_CM_INQ. */
+/* Works like recvmsg. Call it until it fails with EAGAIN or reports 0 in TCP_CM_INQ. */
 ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message);
-/* The next call must begin with the bytes that were not taken. */
+/* Works like sendmsg. The next call must begin with the bytes that were not taken. */
 ssize_t tls_socket_send(struct tls_socket *s, const struct msghdr *message);
-/* For a rejected peer: from now on all that it sends counts towards TLS_OVERHEAD_BYTES_MAX. */
+/* Marks the peer as rejected: from now on, all that it sends counts towards
+ * TLS_OVERHEAD_BYTES_MAX. */
 void tls_socket_distrust(struct tls_socket *s);
 /* Ends the connection. Data that has arrived is not delivered. */
 void tls_socket_cut(struct tls_socket *s);

@@ -2,7 +2,7 @@
  *
  * gRPC treats every socket as plain. This module defines recvmsg, sendmsg, getpeername and close
  * for the whole program, and applies TLS to the descriptors that have it (decision 36). Any thread
- * may call. */
+ * may call these functions. */
 #ifndef COORD_NET_CONNECTION_H
 #define COORD_NET_CONNECTION_H
 
@@ -17,10 +17,10 @@
 /* A socket with a higher number cannot be added. */
 enum { CONNECTION_DESCRIPTORS_MAX = 1 << 18 };
 
-/* A forwarded one ends at another member, and is not in this module's table. */
+/* A forwarded connection ends at another member, and is not in this module's table. */
 enum connection_kind { CONNECTION_PLAIN, CONNECTION_LOCAL, CONNECTION_TLS, CONNECTION_FORWARDED };
 
-/* Of the open connections that one server has accepted. */
+/* The counts of the open connections that one server has accepted. */
 struct connection_counts {
     atomic_uint clients, reserved, plain;
     struct avl by_principal; /* the clients; for connections_of */
@@ -49,12 +49,13 @@ struct connection {
     uint64_t counted_bytes; /* see connection_counted_bytes */
 };
 
-/* The entry lives until `fd` is closed and nobody holds it. */
+/* Registers a copy of `c` for `fd`. The entry lives until `fd` is closed and nobody holds it. */
 void connection_add(int fd, const struct connection *c);
-/* NULL if there is none. The caller must keep `fd` open. */
+/* Returns the entry of `fd`, or NULL. The caller must keep `fd` open. */
 const struct connection *connection_find(int fd);
-/* By gRPC's name for a call's peer. NULL if the connection is closed: newer versions of gRPC close
- * a socket while its calls still exist, and its number may be in use again. */
+/* Finds and holds a connection by gRPC's name for a call's peer. Returns NULL if the connection is
+ * closed: newer versions of gRPC close a socket while its calls still exist, and its number may be
+ * in use again. */
 const struct connection *connection_hold_named(const char *peer);
 const struct connection *connection_hold(const struct connection *c); /* returns `c` */
 void connection_release(const struct connection *c);                  /* accepts NULL */
@@ -70,7 +71,8 @@ uint32_t connections_of(const struct connection_counts *counts, const char *prin
 
 /* Cuts this verifier's TLS connections for which `must_end` holds, and returns their number. */
 uint32_t connections_cut(void *verifier, bool (*must_end)(void *verifier, const SSL *ssl));
-/* gRPC may close sockets after the server is freed. */
+/* Detaches all connections from `counts`, because gRPC may close sockets after the server is
+ * freed. */
 void connections_detach(struct connection_counts *counts);
 
 #endif

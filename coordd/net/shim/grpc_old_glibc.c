@@ -12,7 +12,7 @@
 
 uint32_t random_number(void) __asm__("__wrap_arc4random");
 
-/* For std::random_device. glibc has it from 2.36 on. */
+/* Replaces arc4random for std::random_device. glibc has that function only from 2.36 on. */
 uint32_t random_number(void)
 {
     uint32_t number;
@@ -52,7 +52,8 @@ static int look_into(struct dl_phdr_info *object, size_t size, void *context)
     return has_address;
 }
 
-/* For C++ exceptions. libgcc asks it only for the unwind table of the code at an address. */
+/* Replaces _dl_find_object for C++ exceptions. libgcc asks it only for the unwind table of the code
+ * at an address. */
 int find_object(void *address, struct dl_find_object *ret)
 {
     struct search search = {.address = (uintptr_t)address};

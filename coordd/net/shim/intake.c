@@ -48,7 +48,7 @@ void intake_leave(void)
     current = NULL;
 }
 
-/* False if `fd` is no client's socket. */
+/* Gets the event with which gRPC registered `fd`. Returns false if `fd` is no client's socket. */
 static bool registration_of(int fd, struct epoll_event *ret)
 {
     if (fd >= CONNECTION_DESCRIPTORS_MAX)
@@ -104,7 +104,8 @@ INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *eve
         client_events[fd] = event->events;
     } else {
         intake_forget(fd);
-        (void)control(members_set, operation, fd, event); /* else it is read in its turn */
+        /* If this fails, it is read in its turn. */
+        (void)control(members_set, operation, fd, event);
         if (operation == EPOLL_CTL_ADD)
             take_dialled(fd);
     }

@@ -14,30 +14,31 @@
 #include <stdint.h>
 
 enum {
-    INTAKE_SOCKETS_MAX = 16, /* of one poll; the others follow after a look at the members */
-    INTAKE_SLICE_MS = 5,     /* after a poll; a client that has more to read then queues again */
+    INTAKE_SOCKETS_MAX = 16, /* per poll; the others follow after the members were checked */
+    INTAKE_SLICE_MS = 5,     /* from the poll; a client with more to read then queues again */
 };
 
-/* Of one polling thread. */
+/* The state of one polling thread. */
 struct intake {
     bool members_only; /* set by the caller: a poll reports no client, and does not wait */
     bool more;         /* the last poll of clients left input unread */
     int64_t polled_ns; /* when the last poll returned */
-    uint32_t reads;    /* of clients' sockets since then */
+    uint32_t reads;    /* reads of clients' sockets since then */
 };
 
-/* Around each call in which gRPC may poll. `intake` is borrowed until intake_leave. */
+/* Call these around each call in which gRPC may poll. `intake` is borrowed until intake_leave. */
 void intake_enter(struct intake *intake);
 void intake_leave(void);
 
-/* The accepted connection `fd` carries a link. Dialled connections need no such call. */
+/* Gives priority to the accepted connection `fd`, which carries a link. Dialled connections need no
+ * such call. */
 void intake_prefer(int fd);
 
-/* Before each read from a socket that gRPC has. If false, the read must fail with EAGAIN; gRPC
- * will be told again that the socket is readable. */
+/* Call this before each read from a socket that gRPC has. If it returns false, the read must fail
+ * with EAGAIN; gRPC will be told again that the socket is readable. */
 bool intake_may_read(int fd);
 
-/* Before any descriptor is closed. */
+/* Call this before any descriptor is closed. */
 void intake_forget(int fd);
 
 #endif

@@ -20,7 +20,8 @@ union function {
     int (*epoll_wait)(int, struct epoll_event *, int, int);
 };
 
-/* Looked up on first use: a shared library's constructor may call before ours would run. */
+/* Returns libc's own function of this name. It is looked up on first use, because a shared
+ * library's constructor may call it before ours would run. */
 static inline union function original(void *_Atomic *cache, const char *name)
 {
     union function f = {.address = *cache};

@@ -9,7 +9,8 @@
 #include "coordd/net/admission.h"
 #include "coordd/net/shim/connection.h"
 
-/* With fewer, a client costs no time worth saving, and the server needs its reserve for files. */
+/* No duplicates are made with a limit below DESCRIPTORS_MIN: so few clients cost no time worth
+ * saving, and the server needs its reserve for files. */
 enum { DESCRIPTORS_MIN = 1024, DUPLICATES_MAX = 64 };
 
 static atomic_int duplicates[CONNECTION_DESCRIPTORS_MAX]; /* by descriptor; 0: none */

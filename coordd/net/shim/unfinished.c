@@ -17,7 +17,7 @@ struct frame {
     uint32_t left_bytes; /* of the payload */
 };
 
-/* An open stream, and the message that it is in. */
+/* An open stream, and the state of the message that it is receiving. */
 struct stream {
     struct avl_node by_id;
     uint32_t id, left_bytes, counted_bytes;
@@ -50,7 +50,7 @@ static uint32_t big_endian(const uint8_t *bytes)
     return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 | bytes[3];
 }
 
-/* Returns true if the header is now complete. */
+/* Consumes bytes of a frame's header. Returns true if the header is now complete. */
 static bool frame_read_header(struct frame *f, struct slice *from)
 {
     struct slice part = consume(from, sizeof f->header - f->header_bytes);
@@ -76,7 +76,7 @@ static uint64_t frame_stream_id(const struct frame *f)
 
 /* ---- streams ---- */
 
-/* Returns NULL if the frame's stream is not open. gRPC drops the data of such a stream. */
+/* Returns the frame's stream, or NULL if it is not open. gRPC drops the data of such a stream. */
 static struct stream *stream_of(const struct unfinished *u, const struct frame *f)
 {
     uint64_t id = frame_stream_id(f);

@@ -24,7 +24,7 @@ enum {
 
     /* A message above this size is large. The largest transaction is smaller. */
     UNFINISHED_LARGE_BYTES = 2560 * 1024,
-    /* Each stream and each DATA frame also counts with this, because tiny ones take memory too. */
+    /* Each stream and each DATA frame adds this many bytes, because tiny ones take memory too. */
     UNFINISHED_OVERHEAD_BYTES = 64,
 };
 

@@ -6,7 +6,8 @@
 enum {
     TYPE_WINDOW_UPDATE = 8,
     AT_INCREMENT = 9,
-    /* gRPC splits a write of far more pieces, and not between frames. */
+    /* A write of up to this many pieces ends at a frame's end. gRPC splits only a write of far more
+     * pieces, and then not between frames. */
     PIECES_MAX = 32,
 };
 
@@ -32,7 +33,8 @@ static bool hold(struct window_updates *w, const struct msghdr *message, size_t 
     return true;
 }
 
-/* Sends what waits, and as much of the message as fits. The result counts only the latter. */
+/* Sends the waiting updates, and then as much of the message as fits. The result counts only the
+ * message's bytes. */
 static ssize_t send_behind(struct window_updates *w, const struct msghdr *message,
                            window_updates_sender *send, void *context)
 {

@@ -12,11 +12,11 @@
 
 enum {
     WINDOW_UPDATE_BYTES = 13,       /* of a frame: RFC 9113, section 6.9 */
-    WINDOW_UPDATES_MAX = 8,         /* that wait; the next write takes them along */
+    WINDOW_UPDATES_MAX = 8,         /* waiting updates; the next write takes them along */
     WINDOW_UPDATE_SMALL_MAX = 1024, /* a larger increment does not wait */
 };
 
-/* Of one connection; all zeros at first. */
+/* The waiting updates of one connection. The struct begins zeroed. */
 struct window_updates {
     uint8_t bytes[WINDOW_UPDATES_MAX * WINDOW_UPDATE_BYTES];
     uint8_t length;
