@@ -45,7 +45,8 @@ int seat_directory_clear(const struct serve_config *config)
     struct joining trial;
     enum store_result result =
         config->seating.in_memory ? memory_mark_clear(config->dir, why, sizeof why) : STORE_OK;
-    /* A failure after the rejoin would cost a member id at each start. */
+    /* Try the directory now, because a failure after the rejoin would cost a member id at each
+     * start. */
     if (result == STORE_OK)
         result = joining_begin(&trial, config->dir, TRIAL_INCARNATION, config->wal_bytes, why,
                                sizeof why);
@@ -134,8 +135,8 @@ static bool is_same_place(const char *one, const char *other)
     return is_same;
 }
 
-/* After `member move` the settings may be behind. A clone cannot listen at its original's address.
- */
+/* After `member move` the settings may be out of date, so a moved member is accepted if it listens
+ * at its listed address. A clone cannot listen at its original's address. */
 bool seat_is_misplaced(const struct serve_config *config, const struct cell_member *self)
 {
     if (config->seating.seats_count == 0 || self->id == 0 ||
@@ -146,7 +147,7 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 
 /* ---- founding ---- */
 
-/* Before the new epoch changes the state. */
+/* Describes the backup in f->status. Call this before the new epoch changes the state. */
 static void describe_source(const struct newest_backup *b, struct founding *f)
 {
     struct founding_status *s = &f->status;
@@ -203,7 +204,8 @@ static void announce(const struct new_epoch *n, const struct newest_backup *b,
                              "outlasts the wait may still believe that it holds a lock"));
 }
 
-/* The writer's clock may have been unset, or ahead. */
+/* Returns when the backup was written. The result is corrected if the writer's clock was unset or
+ * ahead. */
 static uint64_t written_ms(const struct newest_backup *b)
 {
     uint64_t now_ms = (uint64_t)clock_wall_ms();
@@ -213,7 +215,8 @@ static uint64_t written_ms(const struct newest_backup *b)
     return ms < now_ms ? ms : now_ms;
 }
 
-/* Takes the backup's state over. */
+/* Begins a new epoch from the backup, if there is one, and writes the directory. Takes the backup's
+ * state over. */
 static int begin_epoch(const struct serve_config *config, const struct store_options *storage,
                        struct newest_backup *b, struct founding *f)
 {

@@ -1,14 +1,15 @@
 /* directory.h - checks and fills the directory of a server with a seat. Every call blocks on the
- * disk. Those that return an int return an exit status, and have logged a failure. */
+ * disk. Functions that return an int return an exit status, and log any failure. */
 #ifndef COORD_SEATS_DIRECTORY_H
 #define COORD_SEATS_DIRECTORY_H
 
 #include "coordd/seats/newest_backup.h"
 #include "coordd/storage/epoch_file.h"
 
-/* The cell's id and name, from the settings. */
+/* Returns the cell's id and name, from the settings. */
 struct store_identity seat_identity(const struct serve_config *config);
-/* On disk, any file of a member counts: damage must not pass for an empty directory. */
+/* Returns whether the directory holds a member. On disk, any file of a member counts, because
+ * damage must not pass for an empty directory. */
 bool seat_directory_has_member(const struct serve_config *config);
 /* Deletes what a member of a memory cell has left, and checks that a new one can be written. */
 int seat_directory_clear(const struct serve_config *config);
@@ -16,23 +17,24 @@ int seat_directory_clear(const struct serve_config *config);
 int seat_directory_rejoin(const struct serve_config *config, const struct store_options *storage,
                           const struct cell_config *list, const struct epoch_facts *epoch,
                           uint64_t incarnation);
-/* Keeps a member's files in a subdirectory. */
+/* Moves a member's files into a subdirectory. */
 int seat_directory_set_aside(const struct serve_config *config);
-/* Whether the data and the settings give the seat different addresses. Looks names up. */
+/* Returns whether the data and the settings give the seat different addresses. It resolves host
+ * names. */
 bool seat_is_misplaced(const struct serve_config *config, const struct cell_member *self);
 #define SEAT_ADVICE_ON_ADDRESSES                                                               \
     "if all addresses changed, stop all and run `coordd set-addresses` on each, but never on " \
     "copies while their originals can run"
 
 struct founding {
-    struct seat_backup backup; /* as reported; set to the newest backup */
+    struct seat_backup backup; /* in: as reported; out: the newest backup */
     bool only_reads, skips_wait;
-    struct fullest_backup fullest, of_others; /* set to this seat's; as the other seats report */
-    struct founding_status status;            /* once it is done */
-    bool done;                                /* else the backup has changed, or see `why` */
+    struct fullest_backup fullest, of_others; /* out: this seat's; in: as the other seats report */
+    struct founding_status status;            /* set once `done` is true */
+    bool done;                                /* if false, the backup has changed, or see `why` */
     char why[SETTINGS_WHY_BYTES];             /* "", or an obstacle that may pass */
 };
-/* Writes the first voter of a new epoch. */
+/* Founds the cell: writes the first voter of a new epoch. */
 int seat_directory_found(const struct serve_config *config, const struct store_options *storage,
                          struct founding *f);
 void seat_directory_warn_if_on_disk(const struct serve_config *config);

@@ -13,7 +13,7 @@
 enum {
     LOOK_MS = 50,         /* at least; a server that does not claim never wakes up for it */
     CLAIMING_LOOK_MS = 5, /* a lookup does not wake the thread */
-    LISTEN_MS = 1200,     /* of a founder: servers that it does not know ask once a second */
+    LISTEN_MS = 1200,     /* a founder listens this long; unknown servers ask once a second */
     WAS_LED_MS = 5000,    /* outlasts a fail-over */
     TELL_EVERY_MS = 5000,
 };
@@ -103,7 +103,7 @@ void epoch_claim_pause(struct epoch_claim *c, enum epoch_stance stance)
     refresh(c, clock_now_ns());
     c->has_host = false;
     c->epoch_poll.own.report.stance = stance;
-    epoch_poll_ask(&c->epoch_poll, 0); /* none is wanted */
+    epoch_poll_ask(&c->epoch_poll, 0); /* no address is wanted, so all are forgotten */
 }
 
 void epoch_claim_forget(struct epoch_claim *c)
@@ -152,8 +152,9 @@ const struct epoch_poll_entry *epoch_claim_find_led(const struct epoch_claim *c)
 
 /* ---- whom to ask ---- */
 
-/* A link shows the same epoch. But a conflict needs a count of the voters, and the members of a new
- * epoch learn from each other that it has served. */
+/* Adds an address to ask. A linked member is skipped, because the link shows that it has the same
+ * epoch. It is asked nevertheless during a conflict, which needs a count of the voters, and until
+ * the members of a new epoch have learned that it has served. */
 static void want(struct epoch_claim *c, const char *address)
 {
     if (address[0] == '\0' || strcmp(address, c->epoch_poll.own.address) == 0)
@@ -183,7 +184,8 @@ static void ask(struct epoch_claim *c, int64_t now_ns)
 
 /* ---- the decision ---- */
 
-/* A member that was down has missed its own move. A leader of 0.4.0 cannot tell it so. */
+/* Returns whether the cell has moved this member to its present address. A member that was down has
+ * missed its own move. A leader of 0.4.0 cannot tell it so, and then the move is assumed. */
 static bool was_moved(const struct epoch_claim *c, const struct epoch_view *v)
 {
     for (const struct epoch_report *r = v->reports; r < v->reports + v->count; r++)
@@ -207,7 +209,8 @@ static const char *describe_later_epoch(struct epoch_claim *c,
            "away and restart the servers instead";
 }
 
-/* Returns the remedy if the directory may not vote in any case, and sets c->text; else NULL. */
+/* If something bars this directory from voting, sets c->text and returns the remedy. Otherwise
+ * returns NULL. */
 static const char *find_obstacle(struct epoch_claim *c, const struct epoch_view *v,
                                  const struct epoch_poll_entry *heard[])
 {
@@ -270,8 +273,9 @@ static void explain_obstacle(struct epoch_claim *c, const char *remedy, bool is_
     }
 }
 
-/* With --no-wait an operator has declared the old servers dead. A memory cell serves only when its
- * other survivors have given up. */
+/* Returns whether the epoch counts as having served as soon as this server votes. With --no-wait,
+ * an operator has declared the old servers dead. A memory cell serves only when its other survivors
+ * have given up. */
 static bool serves_at_once(const struct epoch_claim *c)
 {
     const struct epoch_facts *facts = &host_loaded(c->host)->epoch;
@@ -295,7 +299,8 @@ static void carry_out(struct epoch_claim *c, struct epoch_decision d, int64_t no
         host_mark_epoch(c->host, MARK_SERVED);
 }
 
-/* An empty seat asks only the seats. It would forget a winner on other machines, and might found a
+/* Returns whether this server would lose sight of the winning epoch if it set its data aside. An
+ * empty seat asks only the seats, so it would forget a winner on other machines, and might found a
  * cell beside it. */
 static bool would_forget(const struct epoch_claim *c, const struct epoch_poll_entry *heard[],
                          uint32_t count)
@@ -338,7 +343,8 @@ static enum epoch_move decide(struct epoch_claim *c, int64_t now_ns)
         d.move = EPOCH_TAKE_STANCE;
     if (is_marked(c, MARK_OVERTAKEN) && c->config->seating.in_memory)
         d.move = EPOCH_SET_ASIDE; /* a memory cell waits for no operator */
-    /* The winner may have died since its report, and then this data is the best that is left. */
+    /* The data is set aside only after the decision has stood for a while. The winner may have died
+     * since its report, and then this data is the best that is left. */
     if (d.move != EPOCH_SET_ASIDE)
         c->kept_ns = now_ns;
     else if (now_ns <= c->kept_ns + ms_to_ns(EPOCH_POLL_REPORT_MS))

@@ -6,7 +6,7 @@
 #include "coordd/host/host.h"
 #include "coordd/seats/epoch_poll.h"
 
-/* The owner zeroes it, and sets the first group. */
+/* The owner zeroes this struct, and sets the first group of fields. */
 struct epoch_claim {
     struct host *host;                 /* borrowed */
     const struct serve_config *config; /* borrowed */
@@ -14,7 +14,7 @@ struct epoch_claim {
     uint64_t later_epoch;              /* see later_epoch_find; taken by epoch_claim_begin */
 
     struct epoch_poll epoch_poll;
-    bool has_host; /* it is loaded, and no other thread uses it */
+    bool has_host; /* the host is loaded, and no other thread uses it */
     bool has_rival;
     bool knows_served, has_told_served; /* one round tells the members that the epoch has served */
     int64_t listened_ns, look_ns, kept_ns, led_until_ns, tell_ns;
@@ -27,23 +27,23 @@ static inline bool epoch_claim_votes(const struct epoch_claim *c)
 }
 
 void epoch_claim_listen(struct epoch_claim *c, struct port_cell *cell);
-/* The host has been loaded. */
+/* Starts the claim. Call it when the host has been loaded. */
 void epoch_claim_begin(struct epoch_claim *c);
-/* The host is about to be closed. The server goes on answering, with this stance. */
+/* Call this before the host is closed. The server goes on answering, with this stance. */
 void epoch_claim_pause(struct epoch_claim *c, enum epoch_stance stance);
-/* After that: the directory is empty. */
+/* Forgets the epoch. Call this after epoch_claim_pause, when the directory is empty. */
 void epoch_claim_forget(struct epoch_claim *c);
 
-/* These two need the host. After EPOCH_TAKE_STANCE, epoch_claim_votes says whether it is to be
- * open. */
+/* These two functions need a loaded host. After EPOCH_TAKE_STANCE, epoch_claim_votes says whether
+ * the host should be open. */
 enum epoch_move epoch_claim_step(struct epoch_claim *c, int64_t now_ns);
 int64_t epoch_claim_wake_at_ns(const struct epoch_claim *c);
 
 /* Takes in the asker's report, and adds this server's to `answer`, whose `standing` the caller
- * provides. False: the server stays silent. */
+ * provides. Returns false if the server must stay silent. */
 bool epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
                         Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
-/* A server with a leader that was heard in the last seconds, or NULL. */
+/* Returns the report of a server that has a leader and was heard in the last seconds, or NULL. */
 const struct epoch_poll_entry *epoch_claim_find_led(const struct epoch_claim *c);
 
 #endif

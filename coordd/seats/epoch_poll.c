@@ -9,7 +9,7 @@
 #include "libcoord/base/units.h"
 
 enum {
-    COSTLY_EVERY_MS = 1000, /* if a server is there: each question may cost a TLS handshake */
+    COSTLY_EVERY_MS = 1000, /* for a live server, as each question may cost a TLS handshake */
     NAME_TRIES = 4,         /* a name may have several addresses */
 };
 
@@ -124,7 +124,8 @@ bool epoch_poll_is_at(const struct epoch_poll *c, const struct epoch_poll_entry 
 
 /* ---- answers ---- */
 
-/* A server that has left the address no longer claims or votes. */
+/* Records who answers at the target's address, and expires the report of any server that has left
+ * it: that server no longer claims or votes. */
 static void set_incarnation(struct epoch_poll *c, struct epoch_poll_target *t, uint64_t incarnation)
 {
     for (struct epoch_poll_entry *e = c->entries; e < c->entries + EPOCH_POLL_MAX; e++)
@@ -174,7 +175,7 @@ static void take_report(struct epoch_poll *c, struct epoch_poll_target *t, struc
     coord__v1__seat_report__free_unpacked(m, NULL);
 }
 
-/* Release 0.1 names no epoch, and so counts as empty. */
+/* Turns a status answer into a report. Release 0.1 names no epoch, and so counts as empty. */
 static void take_status(struct epoch_poll *c, struct epoch_poll_target *t, struct slice bytes)
 {
     Coord__V1__Answer *a = coord__v1__answer__unpack(NULL, bytes.length, bytes.data);
@@ -199,7 +200,8 @@ static void end_call(struct epoch_poll *c, struct epoch_poll_target *t)
     t->call = NULL;
 }
 
-/* Up to 0.4.0, a server without a seat tells its epoch only in its status. */
+/* Asks a server for its epoch, or for its status. Up to 0.4.0, a server without a seat tells its
+ * epoch only in its status. */
 static void begin_call(struct epoch_poll *c, struct epoch_poll_target *t, bool asks_status)
 {
     Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;

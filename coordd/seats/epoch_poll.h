@@ -11,12 +11,13 @@
 #include "coordd/storage/epoch_file.h"
 
 enum {
-    /* Members, former members and seats. Further reports replace the oldest. */
+    /* There is room for members, former members and seats. Further reports replace the oldest. */
     EPOCH_POLL_MAX = 2 * CELL_MEMBERS_MAX + SEATS_MAX,
-    /* Between two questions to one address. A restarted majority takes longer to elect a leader. */
+    /* The pause between two questions to one address. A restarted majority takes longer than this
+     * to elect a leader. */
     EPOCH_POLL_EVERY_MS = 200,
-    EPOCH_POLL_REPORT_MS = UNARY_TIMEOUT_MS + 1000, /* for which a report counts */
-    EPOCH_POLL_STALL_MS = UNARY_TIMEOUT_MS / 2,     /* between two steps */
+    EPOCH_POLL_REPORT_MS = UNARY_TIMEOUT_MS + 1000, /* a report counts for this long */
+    EPOCH_POLL_STALL_MS = UNARY_TIMEOUT_MS / 2,     /* a longer gap between two steps is a stall */
 };
 
 struct epoch_poll_target {
@@ -26,7 +27,7 @@ struct epoch_poll_target {
     struct address dialled;
     bool is_wanted, is_name, asks_status;
     uint32_t tries_left;  /* in this round; 0: it has answered, or is given up */
-    uint64_t incarnation; /* that answered last */
+    uint64_t incarnation; /* of the server that answered last */
     int64_t due_ns;
 };
 
@@ -37,7 +38,7 @@ struct epoch_poll_entry {
     int64_t until_ns;
 };
 
-/* The owner zeroes it, and sets the first group. */
+/* The owner zeroes this struct, and sets the first group of fields. */
 struct epoch_poll {
     struct port_cell *cell; /* borrowed */
     struct epoch_poll_entry own;
@@ -47,7 +48,7 @@ struct epoch_poll {
 
     struct epoch_poll_target targets[EPOCH_POLL_MAX];
     struct epoch_poll_entry entries[EPOCH_POLL_MAX];
-    char *former[CELL_MEMBERS_MAX]; /* into `origin`, for an answer */
+    char *former[CELL_MEMBERS_MAX]; /* pointers into `origin`, for an answer */
     uint32_t calls_count;
     int64_t round_ns, stepped_ns;
     bool has_news;                             /* the owner clears it */
@@ -58,19 +59,20 @@ struct epoch_poll {
 void epoch_poll_want(struct epoch_poll *c, const char *address);
 /* Asks the wanted addresses that are due, and forgets the others. */
 void epoch_poll_ask(struct epoch_poll *c, int64_t now_ns);
-/* After each port_poll. After a stall it begins a new round: the others had no time to answer. */
+/* Collects the answers. Call it after each port_poll. After a stall it begins a new round, because
+ * the other servers had no time to answer. */
 void epoch_poll_step(struct epoch_poll *c, int64_t now_ns);
-/* Only answers to questions from now on complete the round. */
+/* Begins a round, which only the answers to questions from now on can complete. */
 void epoch_poll_begin_round(struct epoch_poll *c, int64_t now_ns);
 bool epoch_poll_is_complete(const struct epoch_poll *c, int64_t now_ns);
-/* This server's entry, and then the recent ones of other members. Returns their count. */
+/* Lists this server's entry, and then the recent ones of other members. Returns their count. */
 uint32_t epoch_poll_list(const struct epoch_poll *c,
                          const struct epoch_poll_entry *ret[1 + EPOCH_POLL_MAX]);
-/* Whether that server has answered at this address. */
+/* Returns whether the server of entry `e` has answered at this address. */
 bool epoch_poll_is_at(const struct epoch_poll *c, const struct epoch_poll_entry *e,
                       const char *address);
 
-/* In both, *ret borrows from the poll. */
+/* These two functions fill in *ret, which borrows from the poll. */
 void epoch_poll_describe_origin(struct epoch_poll *c, Coord__V1__SeatReport *ret);
 void epoch_poll_describe(struct epoch_poll *c, Coord__V1__EpochReport *ret);
 void epoch_poll_put_question(struct epoch_poll *c, struct buffer *bytes);

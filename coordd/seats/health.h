@@ -4,9 +4,10 @@
 
 #include "coordd/seats/pass.h"
 
-/* The seats whose settings differ from this server's in a complete pass, as a mask. */
+/* Returns a mask of the seats whose settings differ from this server's. The pass must be
+ * complete. */
 uint32_t seats_differing(const struct pass *p);
-/* A finding and its remedy, or "". */
+/* Writes a warning about the seats with its remedy, or "" if there is none. */
 void seats_warn(const struct seats_config *seats, const struct cell_config *list,
                 uint32_t differing, char ret[TRANSPORT_WARNING_BYTES]);
 

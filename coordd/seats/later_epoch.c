@@ -15,7 +15,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
-/* Whoever releases it second, the caller or the thread, frees it. */
+/* A listing that runs in its own thread. The caller and the thread each release it, and the second
+ * frees it. */
 struct listing {
     char dir[SETTING_TEXT_BYTES_MAX];
     uint8_t cell[REPLICA_CELL_ID_BYTES];

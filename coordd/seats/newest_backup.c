@@ -15,7 +15,7 @@
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 
-enum { FULLEST_EPOCHS_MAX = 4 }; /* the backups of earlier epochs are never deleted */
+enum { FULLEST_EPOCHS_MAX = 4 }; /* a limit, as backups of earlier epochs are never deleted */
 
 struct candidate {
     struct backup_name parts;
@@ -36,7 +36,8 @@ static int newest_first(const void *a, const void *b)
     return seat_backup_is_newer(y->holds, x->holds) - seat_backup_is_newer(x->holds, y->holds);
 }
 
-/* A missing parent is often a missing mount, as in backup_folder_create. */
+/* Returns whether the folder is missing although its parent exists. A missing parent is often a
+ * missing mount, as in backup_folder_create. */
 static bool is_new_folder(const char *dir)
 {
     char copy[SETTING_TEXT_BYTES_MAX];
@@ -66,7 +67,8 @@ static bool list_candidates(const struct serve_config *config, struct candidates
     return error == 0;
 }
 
-/* Without `whole`, only the file is opened. */
+/* Opens a backup of this cell, and with `whole` also loads and verifies its state. Logs a failure
+ * and returns false. */
 static bool load(const struct serve_config *config, const char *name, bool whole,
                  struct newest_backup *ret)
 {
@@ -86,7 +88,8 @@ static bool load(const struct serve_config *config, const char *name, bool whole
     return false;
 }
 
-/* The times in the names come from clocks that differ and step, so the contents decide. */
+/* Loads the newest intact backup into `best`. Within an epoch the contents decide, because the
+ * times in the names come from clocks that differ and step. */
 static void choose(const struct serve_config *config, const struct candidates *all,
                    struct newest_backup *best)
 {
@@ -105,7 +108,8 @@ static void choose(const struct serve_config *config, const struct candidates *a
     }
 }
 
-/* One file stands for its epoch. A damaged one is left out, since nothing is founded from it. */
+/* Finds the fullest backup. The last file of each epoch stands for that epoch. A damaged file is
+ * left out, since nothing is founded from it. */
 static void find_fullest(const struct serve_config *config, const struct candidates *all,
                          struct fullest_backup *ret)
 {

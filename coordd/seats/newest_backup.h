@@ -8,11 +8,12 @@
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
 
-/* Of the last backups of a few epochs, the one with most records. All zero: there is none. */
+/* The backup with the most records among the last backups of a few epochs. All zero: there is
+ * none. */
 struct fullest_backup {
     char name[NAME_MAX + 1];
     uint64_t epoch, records_count;
-    uint32_t seat; /* that has it */
+    uint32_t seat; /* the seat that has it */
 };
 
 struct newest_backup {
@@ -23,8 +24,8 @@ struct newest_backup {
 };
 
 /* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Damaged ones
- * are logged. False, with `why` (SETTINGS_WHY_BYTES), if the folder cannot be read or all its
- * backups are damaged: founding without them would lose data. */
+ * are logged. Returns false, with `why` (SETTINGS_WHY_BYTES), if the folder cannot be read or all
+ * its backups are damaged, because founding without them would lose data. */
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
 struct seat_backup newest_backup_rank(const struct newest_backup *b);

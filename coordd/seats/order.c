@@ -5,7 +5,7 @@
 #include "coordd/os/clock.h"
 #include "libcoord/base/units.h"
 
-enum { ORDER_MS = 3000 }; /* several passes */
+enum { ORDER_MS = 3000 }; /* an order lasts for several passes */
 
 void order_note_pass(struct order *o, const struct pass *p)
 {

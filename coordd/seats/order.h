@@ -7,18 +7,18 @@
 
 #include "coordd/seats/pass.h"
 
-/* A zeroed one takes no order. */
+/* The state of an order. A zeroed struct accepts no order. */
 struct order {
     enum { SEATS_UNKNOWN, SEATS_ALL_EMPTY, SEATS_HAVE_CELL } seats;
-    char awaited[RPC_WHY_BYTES]; /* for the client */
+    char awaited[RPC_WHY_BYTES]; /* what the seat waits for, as a text for the client */
     enum seat_order taken;
     int64_t until_ns;
 };
 
-/* After each pass of an empty server. */
+/* Records whether all seats are empty. Call it after each pass of an empty server. */
 void order_note_pass(struct order *o, const struct pass *p);
 enum seat_order order_in_force(const struct order *o);
-/* For UNARY_EXECUTE; the context is the struct order. */
+/* Handles the request of `coordctl found` (UNARY_EXECUTE). The context is the struct order. */
 unary_handler order_take;
 
 #endif

@@ -24,7 +24,8 @@ void pass_init(struct pass *p, const struct serve_config *config, struct epoch_p
         p->settings =
             hash_bytes(p->settings + c->seats[i].id, slice_of_string(c->seats[i].address));
     }
-    p->settings += 2 * (uint64_t)c->founding + !c->in_memory; /* 0 is what release 0.3 knows */
+    /* Adds 0 for the only kind that release 0.3 knows. */
+    p->settings += 2 * (uint64_t)c->founding + !c->in_memory;
 }
 
 void pass_release(struct pass *p)
@@ -119,7 +120,8 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
         (void)snprintf(fullest->name, sizeof fullest->name, "%s", m->fullest_name);
         if (m->standing != NULL)
             epoch_poll_hear(p->epoch_poll, m->standing);
-        resolver_confirm(p->seats[index].resolver); /* not if two seats have swapped addresses */
+        /* Only now, because two seats may have swapped addresses. */
+        resolver_confirm(p->seats[index].resolver);
     }
     coord__v1__seat_report__free_unpacked(m, NULL);
 }

@@ -14,10 +14,10 @@ enum { PASS_WHY_BYTES = 160 }; /* a longer reason is cut */
 struct pass_seat {
     struct resolver *resolver; /* owned */
     struct unary *call;        /* owned; NULL: none is under way */
-    bool founded, served;      /* its epoch */
+    bool founded, served;      /* facts about the seat's epoch */
     uint32_t wait_ms;
     struct fullest_backup fullest;
-    char why[PASS_WHY_BYTES]; /* it was silent */
+    char why[PASS_WHY_BYTES]; /* why it was silent */
 };
 
 struct pass {
@@ -29,16 +29,16 @@ struct pass {
 };
 
 void pass_init(struct pass *p, const struct serve_config *config, struct epoch_poll *epoch_poll);
-/* Also cancels the calls. Accepts a zeroed one. */
+/* Frees the pass and cancels its calls. Accepts a zeroed struct. */
 void pass_release(struct pass *p);
-/* *m borrows from `fullest`. */
+/* Fills in this server's report. *m borrows from `fullest`. */
 void pass_fill_report(const struct pass *p, const struct seat_report *own,
                       const struct fullest_backup *fullest, Coord__V1__SeatReport *m);
-/* The fullest backup that any seat has reported. */
+/* Returns the fullest backup that any seat has reported. */
 struct fullest_backup pass_fullest_backup(const struct pass *p);
 
 void pass_begin(struct pass *p);
-/* True once `reports` is complete. */
+/* Collects answers, and returns true once `reports` is complete. */
 bool pass_poll(struct pass *p);
 /* Lists the seats in `mask` and what they answered, for the log. */
 void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes);

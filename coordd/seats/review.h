@@ -4,14 +4,15 @@
 
 #include "coordd/settings/config.h"
 
-/* Begins as zero. */
+/* The state of the reviews. It begins zeroed. */
 struct review {
-    struct seats_config read;     /* at the last call */
+    struct seats_config read;     /* the settings at the last call */
     char why[SETTINGS_WHY_BYTES]; /* the last error that was logged */
 };
 
-/* True if r->read is to replace `current`. A file may be half written, so that takes two calls with
- * the same result. Invalid settings are logged and ignored. */
+/* Rereads the settings, and returns true if r->read is to replace `current`. A file may be half
+ * written, so that takes two calls with the same result. Invalid settings are logged and
+ * ignored. */
 bool review_settings(struct review *r, const struct serve_config *config,
                      const struct seats_config *current);
 

@@ -25,14 +25,14 @@ enum {
     PAUSE_MS_MIN = 20, /* between two passes; it doubles while nothing changes */
     PAUSE_MS_MAX = 500,
     OBSTACLE_MS = 2000, /* after a founding that was not possible */
-    LOOK_MS = 100,      /* at a member's replica */
+    LOOK_MS = 100,      /* between two looks at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
     COMPARE_MS = 5000,  /* a leader asks the seats for their settings */
-    CALLED_MS = 100,    /* or sooner, when an empty server has asked it */
+    CALLED_MS = 100,    /* it asks this soon if an empty server has asked it */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
-    REVIEW_MS = 1000, /* of the settings, and of an empty directory on disk */
-    REREAD_MS = 5000, /* of the backups, while another one would allow a founding */
+    REVIEW_MS = 1000, /* between reviews of the settings, and of an empty directory on disk */
+    REREAD_MS = 5000, /* between reads of the backups, while a new one would allow a founding */
     STOP_MS = 2000,   /* for the task under way; after that the cell is abandoned */
     TEXT_BYTES = 700,
 };
@@ -125,7 +125,8 @@ static void become_empty(struct seating *m)
     pause_for(m, 0);
 }
 
-/* A directory from before a restart may not have replayed its vote yet, so the list decides. */
+/* Sets this server's report from the member list. The list decides whether it is a voter, because a
+ * directory from before a restart may not have replayed its vote yet. */
 static void report_as_member(struct seating *m)
 {
     const struct store_identity *own = host_identity(m->host);
@@ -139,8 +140,8 @@ static void report_as_member(struct seating *m)
         .epoch = list->epoch};
 }
 
-/* A follower makes no passes, so a new leader may know a name by the address of a retired machine.
- */
+/* Begins a pass. A new leader first forgets the resolved addresses: as a follower it made no
+ * passes, so it may know a name by the address of a retired machine. */
 static void begin_asking(struct seating *m)
 {
     if (m->seat.own.leads && !m->has_asked_as_leader) {
@@ -226,7 +227,7 @@ static void apply_settings(struct seating *m)
 
 /* ---- giving way ---- */
 
-/* The replica stops at once. `task` closes the host. */
+/* Takes the cell out of service. The replica stops at once, and `task` closes the host. */
 static void withdraw(struct seating *m, enum epoch_stance stance, const char *why,
                      int (*task)(struct seating *m))
 {
@@ -310,7 +311,8 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
 
 /* ---- moves ---- */
 
-/* Clients that come to an empty server are told the reason too. */
+/* Logs why this server waits, and pauses. Clients that come to an empty server are told the reason
+ * too. */
 static void wait_because(struct seating *m, const char *text, const char *so)
 {
     char explanation[RPC_WHY_BYTES];
@@ -354,7 +356,8 @@ static void begin_founding(struct seating *m, bool only_reads)
     begin_task(m, seating_task_found);
 }
 
-/* A backup that is copied to this seat meanwhile may end the wait. */
+/* Waits instead of founding, and rereads the backups now and then. A backup that is copied to this
+ * seat meanwhile may end the wait. */
 static void postpone_founding(struct seating *m, const char *text, const char *so)
 {
     bool is_allowed = m->seat.founding != FOUNDING_NEVER ||
@@ -405,7 +408,8 @@ static void wait_for_operator(struct seating *m)
     postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 
-/* All seats are empty, but stale settings may lack those that have the cell. */
+/* Waits, and returns true, if the cell runs on a server that is not among the seats. All seats can
+ * be empty although the cell exists, because stale settings may lack the seats that have it. */
 static bool is_overlooking(struct seating *m)
 {
     const struct epoch_poll_entry *led = epoch_claim_find_led(&m->claim);

@@ -15,24 +15,26 @@
 
 struct seating;
 
-/* All are borrowed until seating_free. `name` is for log lines, and may be NULL. */
+/* Creates a seating. All arguments are borrowed until seating_free. `name` is for log lines, and
+ * may be NULL. */
 struct seating *seating_new(struct host *host, const struct serve_config *config,
                             const struct store_options *storage, const char *name);
 void seating_free(struct seating *m);
 
-/* In place of host_load. The host stays unloaded if the directory holds no member. */
+/* Replaces host_load. The host stays unloaded if the directory holds no member. */
 int seating_load(struct seating *m, bool *ret_empty);
-/* In place of host_open. */
+/* Replaces host_open. */
 int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
                  struct reloader *reloader, const char *listen);
-/* In place of those two, for a stopped cell: reads its epoch, and tells it to those who ask. */
+/* For a stopped cell, these replace seating_load and seating_open. The first reads the cell's
+ * epoch, and the second tells it to servers that ask. */
 void seating_peek(struct seating *m);
 void seating_answer(struct seating *m, struct port_cell *cell);
 
 int64_t seating_wake_at_ns(const struct seating *m);
-/* After each port_poll. A failure is a fault of the host. */
+/* Call this after each port_poll. A failure becomes a fault of the host. */
 void seating_step(struct seating *m, int64_t now_ns);
-/* Before host_disconnect. */
+/* Call this before host_disconnect. */
 void seating_stop(struct seating *m);
 
 #endif

@@ -14,7 +14,7 @@
 #include "coordd/storage/stage.h"
 
 enum {
-    REFUSALS_MAX = 3, /* reviews with a leader, until `coordd recover` is told: it may be lost */
+    REFUSALS_MAX = 3, /* reviews before `coordd recover` is refused; the leader may be lost */
 };
 
 bool seating_list_seats(struct seating *m, const struct seat_report *reports)
@@ -31,7 +31,8 @@ bool seating_list_seats(struct seating *m, const struct seat_report *reports)
     return host_set_seats(m->host, &seats);
 }
 
-/* A cell from `coordd init` may not fit the settings. That must show before a directory is lost. */
+/* Checks that the directory's cell fits the settings, which one from `coordd init` may not. That
+ * must show before a directory is lost. */
 static int check_member(struct seating *m)
 {
     const char *name = host_identity(m->host)->cell_name;
@@ -64,7 +65,7 @@ static int load_member(struct seating *m)
     return status;
 }
 
-/* A memory cell waits for no operator. */
+/* A memory cell does not look for a later epoch, because it waits for no operator. */
 int seating_task_load(struct seating *m)
 {
     int status = load_member(m);

@@ -31,17 +31,17 @@ struct seating {
     struct pass pass;
     struct order order;
     struct epoch_claim claim;
-    struct fullest_backup fullest; /* of this seat, while it is empty */
+    struct fullest_backup fullest; /* this seat's, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     bool is_called;               /* an empty server has asked since the last pass began */
     bool has_asked_as_leader;
     enum activity activity;
     uint32_t leader, pause_ms;
     int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;
-    bool is_open;                        /* the host */
+    bool is_open;                        /* the host is open */
     int (*next_task)(struct seating *m); /* closes the host, when a review has ended */
 
-    /* The task's thread owns a closed host and the fields from `status` on while WORKING. */
+    /* During WORKING, the task's thread owns a closed host and the fields from `status` on. */
     int (*task)(struct seating *m);
     pthread_t thread;
     atomic_bool task_done;
@@ -50,10 +50,11 @@ struct seating {
     struct rejoin_answer answer;
     struct founding founding;
     struct review review;
-    struct cell_member self; /* as it was loaded */
+    struct cell_member self; /* this member, as it was loaded */
     uint64_t later_epoch;
     bool has_new_settings, is_misplaced;
-    bool is_wanted, is_filled; /* the directory: by `coordd recover`; with a member, and unlocked */
+    /* `coordd recover` wants the directory; it holds a member, and is unlocked */
+    bool is_wanted, is_filled;
     bool is_lent;
     uint32_t refusals_count;
 };
@@ -63,8 +64,8 @@ static inline bool seating_has_seats(const struct seating *m)
     return m->config.seating.seats_count > 0;
 }
 
-/* Gives the host the list of seats. `reports` are those of a whole pass, or NULL. False: this kind
- * of cell has no seats. */
+/* Gives the host the list of seats. `reports` are those of a whole pass, or NULL. Returns false if
+ * this kind of cell has no seats. */
 bool seating_list_seats(struct seating *m, const struct seat_report *reports);
 
 /* ---- tasks: they block on the disk, and return an exit status ---- */

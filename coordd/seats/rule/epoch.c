@@ -34,7 +34,8 @@ static struct party party_of(const struct epoch_view *v, const struct epoch_repo
         voters = r->voters_count > voters ? r->voters_count : voters;
     }
     p.has_majority = p.led || 2 * answering > voters;
-    /* An unaware minority never yields, and elects nobody. */
+    /* Unaware voters count only as a majority: a minority of them never yields, but elects
+     * nobody. */
     p.votes |= p.led || 2 * unaware > voters;
     return p;
 }
@@ -79,12 +80,13 @@ bool epoch_is_overtaken(const struct epoch_view *v, uint64_t follows)
     return false;
 }
 
-/* Its epoch has lost to none. */
+/* Returns the next stance of a server whose epoch has lost to no rival. */
 static enum epoch_stance advance(const struct epoch_view *v, struct party own, bool has_rival,
                                  bool is_contested)
 {
     enum epoch_stance stance = v->reports->stance;
-    /* A voting server of its epoch has asked already, and goes on asking. */
+    /* A server need not finish its round if another one of its epoch votes: that one has asked
+     * already, and goes on asking. */
     bool has_looked = v->is_complete || (own.served && own.votes && !has_rival);
 
     if (stance == STANCE_WAITS && v->is_complete)
@@ -129,7 +131,8 @@ bool epoch_shows_to_unaware(const struct epoch_report *own)
     return own->stance == STANCE_VOTES || (own->served && !own->founded);
 }
 
-/* Beside a directory that is no copy, or a majority that was stopped, paxos/rollback.h decides. */
+/* If some directory is no copy, or a majority was copied while stopped, paxos/rollback.h decides
+ * instead. */
 bool epoch_may_be_rolled_back(const struct epoch_view *v)
 {
     const struct epoch_report *own = v->reports;

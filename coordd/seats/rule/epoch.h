@@ -20,13 +20,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The numbers of both enums are sent. */
+/* The numbers of this enum and the next are sent to other servers. */
 enum epoch_stance {
     STANCE_UNAWARE = 0, /* a server up to 0.4.0: it votes, and does not know this rule */
     STANCE_STOPPED = 1, /* it has the data, and needs an operator before it can vote */
     STANCE_WAITS = 2,
     STANCE_CLAIMS = 3,
-    STANCE_VOTES = 4, /* its replica runs; that may be a learner's */
+    STANCE_VOTES = 4, /* its replica runs, perhaps as a learner */
 };
 
 enum epoch_copy { COPY_NONE = 0, COPY_OF_STOPPED = 1, COPY_OF_RUNNING = 2 };
@@ -35,7 +35,7 @@ struct epoch_report {
     uint64_t number;
     uint64_t id; /* random; 0: not known */
     enum epoch_stance stance;
-    enum epoch_copy copy; /* of its directory, until it has had a leader */
+    enum epoch_copy copy; /* the kind of its directory, until it has had a leader */
     uint32_t voters_count;
     bool is_voter;
     bool founded; /* by empty seats, and not by an operator's restore or recovery */
@@ -47,7 +47,8 @@ struct epoch_report {
 struct epoch_view {
     const struct epoch_report *reports; /* borrowed; this server's is the first */
     uint32_t count;
-    /* Every address has answered or timed out since the claim, and since a rival appeared. */
+    /* True if every address has answered or timed out since the claim, and since a rival
+     * appeared. */
     bool is_complete;
     bool has_seat;
 };
@@ -57,8 +58,8 @@ enum epoch_move { EPOCH_TAKE_STANCE, EPOCH_SET_ASIDE, EPOCH_EXIT };
 struct epoch_decision {
     enum epoch_move move;
     enum epoch_stance stance;
-    uint32_t rival;  /* the index of a report of another epoch, the winner's if it loses; or 0 */
-    bool served;     /* by any server's account of its own epoch */
+    uint32_t rival;  /* the index of a rival epoch's report, the winner's if this one loses; or 0 */
+    bool served;     /* some server of this epoch says that it has served */
     bool waits_anew; /* clients of a rival may have renewed their leases until now */
 };
 

@@ -8,7 +8,8 @@ static struct seat_decision wait_for(uint32_t mask)
     return (struct seat_decision){.move = SEAT_WAIT, .mask = mask};
 }
 
-/* `move` if the previous pass had the same incarnations and the same result. */
+/* Returns `move` if the previous pass had the same incarnations and the same result, and otherwise
+ * SEAT_ASK_AGAIN. */
 static struct seat_decision confirm(const struct seat *s, const struct seat_report pass[],
                                     enum seat_move move)
 {
@@ -23,7 +24,7 @@ static bool is_heard(const struct seat_report *r)
     return r->phase != SEAT_SILENT && !r->differs;
 }
 
-/* The index of the leader of the highest epoch, or -1. */
+/* Returns the index of the leader of the highest epoch, or -1. */
 static int find_leader(const struct seat *s, const struct seat_report pass[])
 {
     int best = -1;
@@ -39,7 +40,8 @@ bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b)
     return a.rank != b.rank ? a.rank > b.rank : a.slot > b.slot;
 }
 
-/* The first seat of `mask` whose clock is so close to those of a majority, or -1. */
+/* Returns the first seat of `mask` whose clock is within `skew_ms` of those of a majority, or
+ * -1. */
 static int find_good_clock(const struct seat *s, const struct seat_report pass[], uint32_t mask,
                            int64_t skew_ms)
 {
@@ -67,7 +69,8 @@ enum seat_order seat_order_of(const struct seat *s, const struct seat_report pas
     return order;
 }
 
-/* All seats are empty. Fencing tokens will start at the founder's time. */
+/* Decides who founds the cell when all seats are empty. The clocks matter, because fencing tokens
+ * will start at the founder's time. */
 static struct seat_decision choose_founder(const struct seat *s, const struct seat_report pass[])
 {
     struct seat_backup newest = {0};
@@ -98,8 +101,9 @@ static struct seat_decision choose_founder(const struct seat *s, const struct se
     return founder == (int)s->self ? confirm(s, pass, SEAT_FOUND) : wait_for(1u << founder);
 }
 
-/* Backups and clocks differ from one boot to the next, so two servers can each take themselves for
- * the founder. Each claims before its second pass, and so at least one sees the other's claim. */
+/* Decides for an empty server. Backups and clocks differ from one boot to the next, so two servers
+ * can each take themselves for the founder. Each claims before its second pass, and so at least one
+ * sees the other's claim. */
 static struct seat_decision decide_empty(const struct seat *s, const struct seat_report pass[])
 {
     const struct seat_report *own = &pass[s->self];
@@ -117,7 +121,8 @@ static struct seat_decision decide_empty(const struct seat *s, const struct seat
     return blocking != 0 ? wait_for(blocking) : choose_founder(s, pass);
 }
 
-/* A learner whose voters are all gone would keep the others from founding for ever. */
+/* Decides for a member. A learner whose voters are all gone gives up, because it would keep the
+ * others from founding for ever. */
 static struct seat_decision decide_member(const struct seat *s, const struct seat_report pass[])
 {
     uint32_t silent = 0, voters = 0;

@@ -24,33 +24,36 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Each seat may need two places in the member list. More are refused as a setting. */
+/* The most seats, since each may need two places in the member list. A setting with more is
+ * refused. */
 enum { SEATS_MAX = 7 };
 
 enum {
-    /* Two founders that are each this close to a majority differ by less than the default wait. */
+    /* A founder's clock must be this close to those of a majority. Two such founders differ by less
+     * than the default wait. */
     SEAT_SKEW_MS_MAX = 30 * 1000,
-    SEAT_SKEW_MS_GOOD = 3000, /* such a founder is preferred */
+    SEAT_SKEW_MS_GOOD = 3000, /* a founder whose clock is this close is preferred */
 };
 
 /* What seats may do when all are empty. */
 enum seat_founding { FOUNDING_EMPTY, FOUNDING_BACKUP, FOUNDING_NEVER };
 
-/* What `coordctl found` has asked of a seat. It overrides `founding` on all. The numbers are sent.
- */
+/* What `coordctl found` has asked of a seat. It overrides `founding` on all. The numbers are sent
+ * to other servers. */
 enum seat_order { ORDER_NONE, ORDER_FOUND_WITHOUT_WAIT, ORDER_FOUND };
 
-/* Revisions rise across epochs. Some writes take a slot of the log, but no revision. */
+/* The position of a backup. Revisions rise across epochs. The slot breaks ties, because some writes
+ * take a slot of the log but no revision. */
 struct seat_backup {
     uint64_t rank; /* the revision plus 1; 0: none; SEAT_BACKUP_UNREAD */
     uint64_t slot;
 };
-/* Backups are read only when all seats are empty. */
+/* The rank of backups that have not been read yet. They are read only when all seats are empty. */
 #define SEAT_BACKUP_UNREAD UINT64_MAX
 
 bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b);
 
-/* The numbers are sent. */
+/* The phase of a seat. The numbers are sent to other servers. */
 enum seat_phase {
     SEAT_SILENT = 0,   /* no answer */
     SEAT_EMPTY = 1,    /* holds nothing */
@@ -65,10 +68,10 @@ struct seat_report {
     bool leads;
     enum seat_order order;
     uint64_t incarnation;
-    uint64_t epoch;            /* of a member */
-    struct seat_backup backup; /* the newest of an empty server */
+    uint64_t epoch;            /* a member's epoch */
+    struct seat_backup backup; /* an empty server's newest backup */
     bool clock_unset;
-    int64_t clock_ahead_ms; /* of the asker's */
+    int64_t clock_ahead_ms; /* its clock minus the asker's */
 };
 
 /* Arrays and masks are by the index of a seat, in rising order of the seats' numbers. */
@@ -86,10 +89,10 @@ enum seat_move {
     SEAT_REJOIN,    /* ask the leader in seat `leader` */
     SEAT_FOUND,     /* the claim must stay until the server is a voter, or has failed to found */
     SEAT_GIVE_UP,   /* delete the member's data, and begin with a new incarnation */
-    SEAT_RETIRE,    /* the same on disk: exit, and keep the data */
+    SEAT_RETIRE,    /* like SEAT_GIVE_UP, but on disk: exit, and keep the data */
     SEAT_READ_BACKUPS,
     SEAT_WAIT_FOR_CLOCKS,   /* of the seats in `mask` */
-    SEAT_WAIT_FOR_OPERATOR, /* the setting `founding` forbids it */
+    SEAT_WAIT_FOR_OPERATOR, /* the setting `founding` forbids a founding */
     SEAT_TAKEN,             /* another server answers at this seat's address */
 };
 
@@ -98,7 +101,7 @@ struct seat_decision {
     uint32_t mask, leader;
 };
 
-/* The most careful order that a seat reports. */
+/* Returns the most careful order that any seat reports. */
 enum seat_order seat_order_of(const struct seat *s, const struct seat_report pass[]);
 struct seat_decision seat_decide(struct seat *s, const struct seat_report pass[]);
 
