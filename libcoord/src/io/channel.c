@@ -20,16 +20,17 @@
 #include "libcoord/src/io/wire.h"
 
 enum {
-    HANDSHAKE_TIMEOUT_MS = 4000, /* for that of TLS, and again for the server's SETTINGS */
-    /* Of silence. Sessions notice sooner, by their KeepAlives: the longest lease has one every
-     * 20 s, so a connection with a session needs no PING. */
+    HANDSHAKE_TIMEOUT_MS = 4000, /* for the TLS handshake, and again for the server's SETTINGS */
+    /* A PING is sent after this much silence. Sessions notice a dead connection sooner: even the
+     * longest lease has a KeepAlive every 20 s, so a connection with a session needs no PING. */
     PING_AFTER_MS = 25000,
     PING_TIMEOUT_MS = 2000,
-    WRITE_BYTES = 112 * 1024, /* of one write, give or take a frame */
-    BURST_NS = 20000,         /* messages that follow each other so closely are sent together */
-    BURST_MESSAGES_MAX = 128, /* then they leave, so that the server works while more are made */
+    WRITE_BYTES = 112 * 1024, /* the size of one write, give or take a frame */
+    BURST_NS = 20000,         /* messages that follow each other this closely are sent together */
+    /* A burst is sent at this count, so that the server can start on it. */
+    BURST_MESSAGES_MAX = 128,
     LOAN_READS_MAX = 2,
-    LOAN_MS_MAX = 20, /* then the poller reads again: a signal handler may hold the borrower */
+    LOAN_MS_MAX = 20, /* the poller then reads again, in case a signal handler holds the borrower */
 };
 
 struct channel {
@@ -41,20 +42,21 @@ struct channel {
 
     pthread_mutex_t mutex;
     bool task_queued, released, superseded;
-    const char *closed; /* why; NULL while it is open */
-    unsigned cause;     /* beside `closed` */
+    const char *closed; /* the reason why it was closed; NULL while it is open */
+    unsigned cause;     /* the cause (cause.h) that goes with `closed` */
     struct dial *dial;  /* owned, while it connects */
     struct wire wire;
     struct h2 h2;
     struct jury_speaker speaker; /* as in struct tls; constant once a byte has arrived */
     struct buffer out;           /* frames that the socket has not taken */
-    int64_t heard_ns;            /* of the last read, or of the connect */
+    int64_t heard_ns;            /* the time of the last read, or of the connect */
     int64_t ready_ns;
     int64_t upload_ns;     /* as in struct stream_transfers */
-    int64_t pinged_ns;     /* 0: no PING since then */
+    int64_t pinged_ns;     /* when a PING was sent; 0: none since heard_ns */
     uint32_t unsent_count; /* messages since the last flush */
-    int64_t sent_ns;       /* of an application thread's last write; 0: none since then */
-    int64_t loan_end_ns;   /* NEVER_NS: the last loan was returned in time */
+    int64_t sent_ns;       /* when an application thread last wrote; 0: not since the last read */
+    /* When the loan is recalled; NEVER_NS: the last one was returned in time. */
+    int64_t loan_end_ns;
 };
 
 struct stream {
@@ -65,12 +67,12 @@ struct stream {
     atomic_uint references;
     struct task ending;
     enum h2_outcome outcome;
-    char *why; /* owned; NULL until it has ended */
+    char *why; /* owned; NULL until the stream has ended */
 };
 
 struct delivery {
     struct task task;
-    struct stream *stream; /* its `ending` runs later */
+    struct stream *stream; /* stays valid, because the stream's `ending` runs after this task */
     struct buffer bytes;
 };
 
@@ -112,7 +114,8 @@ static void deliver_end(struct task *task)
     stream_unref(s);
 }
 
-/* The queue is bounded by one read: the poller empties it before the next. */
+/* Queues the message for delivery. The queue holds at most the messages of one read, because the
+ * poller empties it before the next. */
 static void on_message(struct h2_call *call, struct buffer bytes)
 {
     struct stream *s = container_of(call, struct stream, call);
@@ -156,21 +159,23 @@ static void flush(struct channel *c)
     }
 }
 
-/* The polling thread will flush, and close the channel if that is due. */
+/* Asks the polling thread to flush the channel, and to close it if that is due. */
 static void queue_task(struct channel *c)
 {
     if (c->task_queued || c->closed != NULL)
         return;
     c->task_queued = true;
     atomic_fetch_add(&c->references, 1);
-    /* Hundreds of TLS handshakes at once would all time out, again and again. */
+    /* TLS connections are paced, because hundreds of handshakes at once would all time out, again
+     * and again. */
     if (c->server->client->tls != NULL && c->dial == NULL && !is_connected(c))
         poller_post_paced(c->poller, &c->task);
     else
         poller_post(c->poller, &c->task);
 }
 
-/* The answers of one read often cause as many new calls, and they leave together. */
+/* Sends the output now, or leaves it to the polling thread. The answers of one read often cause as
+ * many new calls, which are then sent together. */
 static void flush_now_or_soon(struct channel *c)
 {
     if (c->wire.full || !c->h2.ready)
@@ -192,7 +197,8 @@ static void flush_now_or_soon(struct channel *c)
 
 /* ---- the polling thread ---- */
 
-/* Ends each visit: flushes, closes the channel if it has failed or is not needed, and unlocks. */
+/* Ends each visit of the polling thread. It flushes the channel, closes it if it has failed or is
+ * not needed, and unlocks it. */
 static void settle(struct channel *c, const char *failure)
 {
     if (c->superseded)
@@ -309,8 +315,8 @@ static void on_timer(struct timer *timer)
     settle(c, is_connected(c) ? check_silence(c) : advance_connect(c));
 }
 
-/* The process may have been paused, and the last poll left this socket out. It is read before
- * another timer takes the server for silent. */
+/* Recalls an overdue loan. The process may have been paused, and the last poll left this socket
+ * out. So other timers are postponed until it is read, or they would take the server for silent. */
 static void on_loan_timer(struct timer *timer)
 {
     struct channel *c = container_of(timer, struct channel, loan_timer);
@@ -342,7 +348,8 @@ struct channel *channel_new(struct conn *server)
 {
     static const struct h2_events events = {.message = on_message, .end = on_end};
     struct channel *c = check_calloc(1, sizeof *c);
-    /* A closed cell tells by the authority whether the application asked for the UNIX socket. */
+    /* The authority tells a server with TLS whether the application itself asked for the UNIX
+     * socket (admission_allows_call). */
     bool is_unix = server->address.literal.as.any.sa_family == AF_UNIX ||
                    (server->client->chose_socket && server->address.local.length > 0);
     c->server = server;
@@ -544,7 +551,7 @@ void stream_drop(struct stream *s)
     pthread_mutex_lock(&c->mutex);
     if (s->why == NULL) {
         if (!list_empty(&s->call.queue) && !c->wire.full)
-            flush(c); /* its last message may be the end of a session */
+            flush(c); /* its last message may end a session */
         if (s->why == NULL)
             h2_cancel(&c->h2, &s->call);
         queue_task(c);
@@ -555,7 +562,8 @@ void stream_drop(struct stream *s)
 
 /* ---- loans ---- */
 
-/* TLS stays in the polling thread: reading would change the application's OpenSSL error queue. */
+/* A channel with TLS is not lent, because reading would change the application thread's OpenSSL
+ * error queue. */
 struct channel *stream_borrow(struct stream *s)
 {
     struct channel *c = s->channel;
@@ -572,7 +580,8 @@ struct channel *stream_borrow(struct stream *s)
     return lends ? c : NULL;
 }
 
-/* False if the polling thread has to go on. It will find the end of the stream again. */
+/* Reads the borrowed channel once. Returns false if the polling thread has to take over. That
+ * thread then sees a failure of the socket again. */
 static bool read_as_guest(struct channel *c)
 {
     if (!wire_await(&c->wire) || !poller_enter(c->poller))

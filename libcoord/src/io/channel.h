@@ -35,8 +35,8 @@ struct stream_calls {
     const char *method;
     bool for_any_cell;       /* the call names no cell and no epoch */
     size_t joined_bytes_max; /* as in struct h2_call */
-    bool is_urgent;          /* likewise */
-    bool is_early;           /* likewise */
+    bool is_urgent;          /* as in struct h2_call */
+    bool is_early;           /* as in struct h2_call */
     void (*message)(void *owner, struct stream *stream, struct slice bytes);
     /* Reports the end of the stream, exactly once and after all messages. `why` is "" for H2_OK. */
     void (*end)(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
@@ -53,9 +53,9 @@ int64_t stream_heard_ns(struct stream *s);
 /* When large messages last advanced on a stream's connection; each is 0 if none has. Small
  * messages, pings and the acknowledgements of KeepAlives do not count. */
 struct stream_transfers {
-    int64_t own_ns;    /* one that arrives on this stream */
-    int64_t upload_ns; /* one that waits in the socket, on any stream */
-    int64_t any_ns;    /* any, in either direction */
+    int64_t own_ns;    /* a message that arrives on this stream */
+    int64_t upload_ns; /* a message that is being sent, on any stream */
+    int64_t any_ns;    /* any message, in either direction */
 };
 struct stream_transfers stream_transfers(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);

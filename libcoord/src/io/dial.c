@@ -14,15 +14,15 @@
 
 enum {
     NEXT_ATTEMPT_MS = 250,
-    /* After the last attempt began. With a longer timeout, TCP's growing SYN intervals would delay
-     * the recovery from a partition. */
+    /* The time to connect, from the start of the last attempt. With a longer timeout, TCP's growing
+     * SYN intervals would delay the recovery from a partition. */
     CONNECT_TIMEOUT_MS = 4000,
 };
 
 struct attempt {
     struct dial *dial;
     struct socket_address address;
-    struct source source; /* its fd is -1 once it is over */
+    struct source source; /* its fd is -1 once the attempt has ended */
 };
 
 struct dial {
@@ -30,8 +30,8 @@ struct dial {
     const struct endpoint *address;
     struct lookup *lookup;
     struct lookup_listener listener;
-    int connected;   /* owned; or -1 */
-    int error;       /* the most telling one so far */
+    int connected;   /* the connected socket, owned; or -1 */
+    int error;       /* the most informative errno so far */
     int64_t last_ns; /* when the last attempt began */
     uint32_t attempts_count, pending_count;
     struct attempt attempts[LOOKUP_ADDRESSES_MAX];
@@ -58,7 +58,8 @@ static int begin_connect(const struct socket_address *to)
     return -error;
 }
 
-/* A refusal on one address says more than a missing route to another. */
+/* Records an attempt's errno. ECONNREFUSED is kept, because it says more than a missing route to
+ * another address. */
 static void note_error(struct dial *d, int error)
 {
     if (d->error != ECONNREFUSED)

@@ -13,16 +13,16 @@
 #include "libcoord/src/io/unreached.h"
 
 enum {
-    ASK_WAIT_MS = 2000, /* for one server, in the first round */
+    ASK_WAIT_MS = 2000, /* the wait for one server in the first round */
     ASK_WAIT_MS_MAX = 4000,
-    PAUSE_MS_MIN = 100, /* between two rounds */
+    PAUSE_MS_MIN = 100, /* the shortest pause between two rounds */
     PAUSE_MS_MAX = 1000,
-    PAUSE_PART = 30,      /* within these bounds, this fraction of the time since the start */
+    PAUSE_PART = 30,      /* the pause is this fraction (1/30) of the time since the start */
     DISTANT_MS = 250,     /* after a slower first answer, the round trip time is measured */
     FORWARDING_LEVEL = 6, /* from this feature level on, all members forward */
     /* An endpoint may be a load balancer, and only some of its servers may refuse this client or
-     * lack its cell. So this many refusals get a new connection each before they count. After that
-     * there is one in each REDIAL_MS. */
+     * lack its cell. So each of the first REFUSALS_DOUBTED refusals is retried on a new connection.
+     * After that, a new connection is made once in each REDIAL_MS. */
     REFUSALS_DOUBTED = 12,
     REDIAL_MS = 1000,
 };
@@ -32,7 +32,7 @@ struct discovery {
     struct unary_search search;
     struct unary_found found, again;
     int64_t start_ns, asked_ns, redialled_ns;
-    uint64_t refusals_count; /* in all rounds, for whatever reason */
+    uint64_t refusals_count; /* refused calls in all rounds, for any reason */
     bool knows_cell, measures;
     bool redials; /* a server that turns this round's call away gets a new connection */
 };
@@ -45,8 +45,8 @@ static const char *is_no_member(const Coord__V1__Answer *a)
     return good ? NULL : "the server did not identify its cell";
 }
 
-/* Each later call names the cell, so that a server of another cell that has taken over an address
- * refuses it. */
+/* Records the cell's id and name. Each later call names the cell, so a server of another cell that
+ * has taken over an address refuses it. */
 static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
 {
     struct coord_client *c = d->client;
@@ -56,7 +56,8 @@ static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
 }
 
-/* A leader knows a local user by its UNIX socket, and a forwarded call would lose that identity. */
+/* True if a short-lived client should reach the leader through the server that has answered. A
+ * local user is never forwarded, because the leader knows it only by its UNIX socket. */
 static bool begins_forwarded(const struct unary_found *found, const struct conn *asked,
                              const struct conn *leader)
 {
@@ -71,7 +72,7 @@ static void learn_members(struct coord_client *c, const struct unary_found *foun
     client_learn_status(c, from);
     struct conn *asked = conn_get(c, address);
     const char *leader = status_leader_address(from);
-    /* By the address that worked, if there is one. */
+    /* If the leader itself has answered, keep the address that worked. */
     if (from->id == from->leader)
         leader = address;
     else if (leader != NULL)
@@ -121,7 +122,7 @@ static void on_measured(void *context)
 {
     struct discovery *d = context;
     int64_t took_ms = (now_ns() - d->asked_ns) / NS_PER_MS;
-    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* else this process was paused */
+    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* otherwise this process was paused */
         d->client->round_trip_ms = (uint32_t)took_ms;
     coord__v1__answer__free_unpacked(d->again.answer, NULL);
     finish(d);
@@ -129,7 +130,8 @@ static void on_measured(void *context)
 
 static void begin_round(void *context);
 
-/* Waiting does not help against a refusal by most servers. One name may stand for several. */
+/* True if most endpoints have refused the client, so that waiting does not help. That does not hold
+ * while a host name has another address to try. */
 static bool is_refused(const struct discovery *d, uint32_t refusals_count)
 {
     struct coord_client *c = d->client;
@@ -141,7 +143,8 @@ static bool is_refused(const struct discovery *d, uint32_t refusals_count)
     return refused;
 }
 
-/* A list that is too long is cut between two names. */
+/* Writes the error text for an unknown cell. A list of names that is too long is cut between two
+ * names. */
 static void describe_unknown(const char *wanted, const char *names, char ret[DETAIL_BYTES])
 {
     static const char more[] = ", and more; see 'coordctl cell ls'";

@@ -2,7 +2,8 @@
  * leader, and a probe asks a member for its status. */
 #include "libcoord/src/inner.h"
 
-/* The search may have ended the errand meanwhile. */
+/* Reports a lookout's answer, or its end if `r` is NULL. It ignores a stream that the search has
+ * ended meanwhile. */
 static void lookout_answered(struct conn *c, const struct stream *stream,
                              const Coord__V1__Redirect *r)
 {
@@ -26,13 +27,13 @@ static void on_lookout_message(void *owner, struct stream *stream, struct slice 
 static void on_lookout_end(void *owner, struct stream *stream, enum h2_outcome outcome,
                            const char *why)
 {
-    (void)outcome, (void)why; /* sessions do not depend on it */
+    (void)outcome, (void)why; /* no session depends on a lookout */
     lookout_answered(owner, stream, NULL);
 }
 
 static void on_probe_message(void *owner, struct stream *stream, struct slice bytes)
 {
-    (void)owner, (void)stream, (void)bytes; /* the end follows */
+    (void)owner, (void)stream, (void)bytes; /* only the stream's end matters */
 }
 
 static void on_probe_end(void *owner, struct stream *stream, enum h2_outcome outcome,

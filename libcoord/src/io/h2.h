@@ -1,5 +1,6 @@
-/* h2.h - gRPC calls on one HTTP/2 connection, with nghttp2. Bytes in, bytes out: no socket, clock
- * or lock. Requests leave only after the server's SETTINGS, so a stopped server gets none. */
+/* h2.h - gRPC calls on one HTTP/2 connection, with nghttp2. It only takes and returns bytes, and
+ * uses no socket, clock or lock. Requests leave only after the server's SETTINGS, so a stopped
+ * server gets none. */
 #ifndef LIBCOORD_H2_H
 #define LIBCOORD_H2_H
 
@@ -7,12 +8,13 @@
 #include "libcoord/base/list.h"
 #include "libcoord/src/io/response.h"
 
-enum { H2_METADATA_MAX = 8 }; /* entries of one call */
-/* KeepAlives never add up to this much, so it shows that a large message is on its way. */
+enum { H2_METADATA_MAX = 8 }; /* metadata entries of one call */
+/* KeepAlives never add up to this many bytes, so this amount shows that a large message is in
+ * transit. */
 enum { H2_TRANSFER_BYTES = 4096 };
 
-/* A server closes a connection that has 272 MiB in unfinished messages. So once messages of this
- * size in all are partly sent, further ones wait for their turn, unless they are small. The bound
+/* A server closes a connection that has 272 MiB in unfinished messages. So while the partly sent
+ * messages total this size, further messages wait for their turn, unless they are small. The bound
  * is as high as possible, so that ordinary load never waits. */
 enum { H2_BEGUN_BYTES_MAX = 256 * 1024 * 1024 };
 
@@ -27,7 +29,7 @@ enum h2_outcome {
 struct h2_call {
     /* The caller sets the fields up to is_urgent, and zeroes the rest. */
     const char *method;     /* a constant */
-    struct buffer metadata; /* taken; keys and values in turn, each with its NUL */
+    struct buffer metadata; /* taken over; keys and values in turn, each with its NUL */
     /* Queued messages are concatenated up to this size until they begin to leave, which merges
      * protobuf messages. 0: a unary call, whose side ends after one message. */
     size_t joined_bytes_max;
@@ -40,8 +42,8 @@ struct h2_call {
     int32_t id;            /* 0 until it has a stream */
     struct list waits;     /* in h2.waiting while id is 0; later in h2.held, or in no list */
     struct avl_node by_id; /* in h2.open, once it has a stream */
-    struct list queue;     /* of messages; bounded by what the session keeps outstanding */
-    size_t sent_bytes;     /* of the first message in `queue` */
+    struct list queue;     /* its unsent messages; bounded by what the session keeps outstanding */
+    size_t sent_bytes;     /* the bytes already sent of the first message in `queue` */
     size_t begun_bytes;    /* its part of h2.begun_bytes */
     bool deferred;         /* nghttp2 found the queue empty */
     bool widened;          /* its window was raised for a large message */
@@ -53,7 +55,7 @@ struct h2_call {
 
 /* These callbacks must not call functions of this file. */
 struct h2_events {
-    void (*message)(struct h2_call *call, struct buffer bytes); /* takes the bytes */
+    void (*message)(struct h2_call *call, struct buffer bytes); /* takes ownership of `bytes` */
     /* Reports the end of a call, exactly once; the call is not touched afterwards. `why` is "" for
      * H2_OK. */
     void (*end)(struct h2_call *call, enum h2_outcome outcome, const char *why);
@@ -63,17 +65,18 @@ struct h2 {
     struct nghttp2_session *session; /* owned */
     const char *authority;           /* borrowed */
     const struct h2_events *events;
-    struct list waiting;  /* of struct h2_call */
-    struct avl open;      /* of struct h2_call */
+    struct list waiting;  /* calls without a stream yet (struct h2_call) */
+    struct avl open;      /* calls with a stream (struct h2_call), by id */
     uint32_t calls_count; /* in `waiting` and `open` together */
-    struct list held;     /* of open calls that wait for H2_BEGUN_BYTES_MAX */
+    struct list held;     /* open calls that wait because of H2_BEGUN_BYTES_MAX */
     size_t begun_bytes;   /* the total size of the messages that may be sent now */
     int64_t input_ns;     /* the caller sets it before h2_input */
-    int64_t transfer_ns;  /* the latest of all calls, or when the server last took many bytes */
-    bool heard;           /* a byte has arrived */
-    bool ready;           /* the server's SETTINGS have arrived */
-    bool draining;        /* no new call can begin */
-    bool violated;        /* the peer broke the protocol */
+    /* The latest transfer_ns of any call, or when the server last took many bytes. */
+    int64_t transfer_ns;
+    bool heard;    /* a byte has arrived */
+    bool ready;    /* the server's SETTINGS have arrived */
+    bool draining; /* no new call can begin */
+    bool violated; /* the peer broke the protocol */
 };
 
 void h2_init(struct h2 *h, const char *authority, const struct h2_events *events);

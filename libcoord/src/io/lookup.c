@@ -11,20 +11,22 @@
 #include "libcoord/src/io/uncancellable.h"
 
 enum {
-    REFRESH_MS = 1000,  /* between two lookups of a name, at least */
-    FORK_WAIT_MS = 200, /* an older lookup is waiting for the network, and holds no lock */
+    REFRESH_MS = 1000,  /* the least time between two lookups of a name */
+    FORK_WAIT_MS = 200, /* a lookup older than this is waiting for the network, and holds no lock */
 };
 
 struct lookup {
     char *host;       /* owned */
-    const char *port; /* in the memory of `host` */
+    const char *port; /* points into the memory of `host` */
     pthread_mutex_t mutex;
     bool running;
-    bool abandoned;     /* the running thread frees it */
+    bool abandoned;     /* the lookup's thread frees the struct when it ends */
     int64_t refresh_ns; /* CLOCK_MONOTONIC */
     struct lookup_result known;
-    struct lookup_result failed;   /* the latest last; at the bound the oldest is forgotten */
-    struct socket_address reached; /* of the latest connection; length 0: none, or it has failed */
+    /* Failed addresses, the latest last; at the bound the oldest is forgotten. */
+    struct lookup_result failed;
+    /* The address of the latest connection; length 0: none, or it has failed. */
+    struct socket_address reached;
     struct list listeners;
 };
 
@@ -157,7 +159,7 @@ void lookup_refresh(struct lookup *l)
     pthread_mutex_unlock(&l->mutex);
 }
 
-/* Returns the count if the address is not there. */
+/* Returns the index of the address, or all->count if it is not there. */
 static uint32_t index_of(const struct lookup_result *all, const struct socket_address *a)
 {
     uint32_t i = 0;

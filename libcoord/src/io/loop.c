@@ -12,15 +12,16 @@ void loop_tell(struct coord_client *c)
         poller_wake(&c->engine->poller);
 }
 
-/* A turn reads a bounded amount. An edge-triggered loop needs a new edge for the rest. */
+/* True if the poller has more events. A turn reads only a bounded amount, and an edge-triggered
+ * loop needs a new edge for the rest. */
 static bool is_still_readable(const struct poller *p)
 {
     return poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, 0) != 0;
 }
 
-/* A renewal after a change of leader takes several round trips, and an application that pauses
- * would give each of them one pause. So after a pause the descriptor stays readable until all
- * leases are renewed, for a time in proportion to the delay. */
+/* True if the descriptor should stay readable. A renewal after a change of leader takes several
+ * round trips, and an application that pauses would add one pause to each. So after a pause, the
+ * descriptor stays readable until all leases are renewed, for a time in proportion to the pause. */
 static bool hurries(struct coord_client *c)
 {
     enum { PAUSE_MS_MIN = 200, HURRY_FACTOR = 2, HURRY_MS_MAX = 3000 };

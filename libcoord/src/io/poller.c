@@ -29,8 +29,8 @@ static void on_wake(struct source *source, uint32_t events)
     run_signalled(container_of(source, struct poller, wake));
 }
 
-/* Timers fire after the sockets of the same poll were read: an answer that arrived while the
- * process was paused is no timeout. */
+/* Timers fire only after the sockets of the same poll were read. So an answer that arrived while
+ * the process was paused does not time out. */
 static void on_clock(struct source *source, uint32_t events)
 {
     (void)events;
@@ -105,7 +105,7 @@ void poller_modify(struct poller *p, struct source *source, uint32_t events)
 
 void poller_remove(struct poller *p, struct source *source)
 {
-    (void)control(p, EPOLL_CTL_DEL, source, 0); /* fails if poller_add did */
+    (void)control(p, EPOLL_CTL_DEL, source, 0); /* fails if poller_add failed */
     for (int i = p->events_done; i < p->events_count; i++)
         if (p->events[i].data.ptr == source)
             p->events[i].data.ptr = NULL;
@@ -155,7 +155,7 @@ void poller_defer(struct poller *p, struct task *task)
     list_append(&p->running, &task->link);
 }
 
-/* False if there is none. */
+/* Runs the first task of p->running. Returns false if there is none. */
 static bool run_task(struct poller *p)
 {
     struct task *task = container_of_or_null(list_first(&p->running), struct task, link);
@@ -187,7 +187,8 @@ bool poller_leave(struct poller *p)
     return asleep;
 }
 
-/* No guest enters after the store, so guests cannot starve the polling thread. */
+/* Waits until the current guest has left. No guest enters once `asleep` is false, so guests cannot
+ * starve the polling thread. */
 static void await_guest(struct poller *p)
 {
     atomic_store(&p->asleep, false);
@@ -197,7 +198,7 @@ static void await_guest(struct poller *p)
 
 /* ---- polling ---- */
 
-/* Returns whether it rests: it does not while tasks are posted. */
+/* Marks the poller as resting and returns true, unless tasks are posted. */
 static bool try_to_rest(struct poller *p)
 {
     pthread_mutex_lock(&p->mutex);

@@ -13,7 +13,7 @@
 #include "libcoord/src/io/timer.h"
 
 enum {
-    POLLER_EVENTS_MAX = 64, /* of one poll; the others come with the next */
+    POLLER_EVENTS_MAX = 64, /* events of one poll; the others come with the next */
     POLLER_READ_BYTES = 64 * 1024,
 };
 
@@ -35,16 +35,16 @@ struct poller {
     struct list *_Atomic signalled; /* a stack of struct task, linked by `next` */
 
     pthread_mutex_t mutex;
-    struct list posted; /* of struct task */
-    struct list paced;  /* likewise; each poll posts one */
+    struct list posted; /* queued tasks (struct task) */
+    struct list paced;  /* tasks of which each poll moves one to `posted` */
     bool resting;       /* the next post must make `fd` readable */
 
     pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
     atomic_bool asleep;          /* the polling thread is in epoll_wait, with nothing to do */
 
     /* These fields belong to the polling thread. */
-    struct list running; /* of struct task: they precede the next event */
-    bool posted_due;     /* once per event, so that tasks cannot starve the sockets */
+    struct list running; /* tasks that run before the next event */
+    bool posted_due; /* `posted` is taken once per event, so that tasks cannot starve the sockets */
     bool timers_due;
     int events_count, events_done;
     struct epoll_event events[POLLER_EVENTS_MAX];

@@ -24,7 +24,7 @@ void response_release(struct response *r)
     *r = (struct response){0};
 }
 
-/* -1 if it is no number. */
+/* Parses a status code. Returns -1 if the text is not a number. */
 static int status_of(struct slice text)
 {
     int status = 0;
@@ -115,7 +115,7 @@ bool response_end(const struct response *r, char why[DETAIL_BYTES])
     return r->prefix_bytes == 0 || refuse(why, "the server ended the call inside a message");
 }
 
-/* Released servers send these words, so they are fixed. */
+/* Released servers send the texts that are matched here, so they must not change. */
 unsigned response_cause(const struct response *r)
 {
     const char *text = r->text != NULL && r->grpc_status > 0 ? r->text : "";

@@ -7,7 +7,7 @@
 
 enum { MESSAGE_PREFIX_BYTES = 5 }; /* a compression flag and a big-endian length */
 
-/* gRPC's statuses that a client tells apart. */
+/* The gRPC statuses that the client distinguishes. */
 enum {
     STATUS_DEADLINE_EXCEEDED = 4,
     STATUS_FAILED_PRECONDITION = 9,
@@ -22,7 +22,7 @@ struct response {
     char *text; /* owned; the decoded grpc-message, or NULL */
     uint8_t prefix[MESSAGE_PREFIX_BYTES];
     uint8_t prefix_bytes;  /* bytes of `prefix` that have arrived */
-    uint32_t length;       /* of the message, once its prefix is complete */
+    uint32_t length;       /* the message's length, once its prefix is complete */
     struct buffer message; /* grows with the bytes that arrive, not with the announced length */
 };
 void response_release(struct response *r);

@@ -7,12 +7,12 @@
 #include "libcoord/src/io/thread.h"
 
 static struct {
-    pthread_mutex_t mutex; /* innermost */
-    struct list sessions;  /* of struct coord_session, each with the application's reference */
+    pthread_mutex_t mutex; /* no other lock is taken while it is held */
+    struct list sessions;  /* each holds the application's reference */
 } survivors = {PTHREAD_MUTEX_INITIALIZER,
                {.next = &survivors.sessions, .previous = &survivors.sessions}};
 
-/* A thread of the parent may have been changing the list. */
+/* Resets the list in a forked child if a thread of the parent was changing it. */
 static void in_child(void)
 {
     if (pthread_mutex_trylock(&survivors.mutex) != 0)

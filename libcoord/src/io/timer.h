@@ -20,8 +20,8 @@ int64_t monotonic_ns(void);
 struct timers {
     pthread_mutex_t mutex;
     int fd;             /* a timerfd; borrowed from the poller */
-    struct avl by_time; /* of struct timer */
-    struct avl urgent;  /* the same, for the urgent ones */
+    struct avl by_time; /* the timers that are set (struct timer) */
+    struct avl urgent;  /* the urgent timers that are set */
     bool postponed;     /* set by timers_postpone; polling thread only */
     int64_t late_ns;    /* the longest delay of a timer; the polling thread owns and resets it */
     bool firing;        /* timers_fire is running, and will set `fd` afterwards */
@@ -35,12 +35,12 @@ void timers_postpone(struct timers *all);
 struct timer {
     struct timers *all;
     struct avl_node by_time;
-    int64_t set_ns;             /* timers.mutex: when at_ns was set */
+    int64_t set_ns;             /* when at_ns was set; guarded by timers.mutex */
     atomic_int_least64_t at_ns; /* NEVER_NS: not set; changed under timers.mutex */
     void (*fire)(struct timer *t);
     atomic_uint *references;
     int64_t late_ns; /* how late it fired, for `fire` to read */
-    bool urgent;     /* when due, it fires even before earlier ones; constant from its first use */
+    bool urgent;     /* when due, it fires before earlier timers; constant after its first use */
 };
 /* Initializes a timer that is not set. `references` is incremented for each call of `fire`. It may
  * be NULL if only the polling thread frees the timer's owner. */

@@ -54,7 +54,7 @@ static void reject_certificate(struct tls *t, long error)
                     libssl.X509_verify_cert_error_string(error));
 }
 
-/* Of an SSL call that did not succeed. */
+/* Records the cause of an SSL call that did not succeed, unless the call only needs more input. */
 static void note_result(struct tls *t, int result)
 {
     int kind = libssl.SSL_get_error(t->ssl, result);
@@ -76,8 +76,9 @@ static void note_result(struct tls *t, int result)
     }
 }
 
-/* A client's crl.pem only adds refusals, so its lists need not be recent, verifiable or complete.
- * OpenSSL's own check reads one list for each CA, and fails if that list does not fit. */
+/* Refuses a certificate that any list in crl.pem revokes. That file only adds refusals, so its
+ * lists need not be recent, verifiable or complete. OpenSSL's own check would read one list for
+ * each CA, and fail if that list does not fit. */
 static int on_verify(int ok, X509_STORE_CTX *context)
 {
     if (!ok)
@@ -108,7 +109,8 @@ static bool has_name(X509 *cert, const char *name)
                NULL) == 1;
 }
 
-/* False if a Byzantine server's certificate does not name exactly one member. */
+/* Reads the member's id and key from a Byzantine server's certificate. Returns false if that does
+ * not name exactly one member. */
 static bool identify(struct tls *t)
 {
     X509 *cert = libssl.SSL_get0_peer_certificate(t->ssl);
@@ -156,7 +158,8 @@ static void advance_handshake(struct tls *t)
         libssl.SSL_certs_clear(t->ssl); /* erases the key */
 }
 
-/* Certificates have names without the final dot of an absolute name. */
+/* Returns the name to expect in the certificate, which the caller frees. Certificates have names
+ * without the final dot of an absolute name. */
 static char *expected_name(const char *server_name, const char *endpoint)
 {
     bool is_host = strcmp(server_name, "host") == 0, is_v6 = endpoint[0] == '[';
@@ -181,7 +184,7 @@ static bool configure(struct tls *t)
     libssl.SSL_set_bio(t->ssl, t->in, t->out);
     libssl.SSL_set_connect_state(t->ssl);
     libssl.SSL_set_verify(t->ssl, SSL_VERIFY_PEER, on_verify);
-    /* A user's name is a CN, and must not pass for a server's. */
+    /* Ignore the CN, because it holds a user's name, which must not pass for a server's. */
     libssl.SSL_set_hostflags(t->ssl, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     libssl.SSL_ctrl(t->ssl, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, NULL);
     if (!is_ip_address(t->server_name))

@@ -1,12 +1,12 @@
-/* tls.h - the client's side of one TLS 1.3 connection. Bytes in, bytes out: OpenSSL never sees the
- * socket. The owner serializes calls. */
+/* tls.h - the client's side of one TLS 1.3 connection. It only takes and returns bytes, so OpenSSL
+ * never sees the socket. The owner serializes calls. */
 #ifndef LIBCOORD_TLS_H
 #define LIBCOORD_TLS_H
 
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/tls_folder.h"
 
-enum { TLS_RECORD_BYTES_MAX = 17 * 1024 }; /* with its overhead */
+enum { TLS_RECORD_BYTES_MAX = 17 * 1024 }; /* including its overhead */
 
 struct tls {
     struct ssl_st *ssl;              /* owned */
@@ -15,10 +15,10 @@ struct tls {
     char *server_name;               /* owned */
     struct buffer sealed;            /* encrypted output, which the owner sends and removes */
     bool established;                /* the handshake is over */
-    uint32_t member;            /* once established: N for member N of a Byzantine cell; else 0 */
-    uint64_t key;               /* with `member`: as in struct jury_speaker */
-    bool rejected;              /* it failed, and another attempt would fail in the same way */
-    char failure[DETAIL_BYTES]; /* "" while it works */
+    uint32_t member; /* once established: N for member N of a Byzantine cell; else 0 */
+    uint64_t key;    /* with `member`: as in struct jury_speaker */
+    bool rejected;   /* the connection failed, and another attempt would fail in the same way */
+    char failure[DETAIL_BYTES]; /* "" until the connection fails */
     unsigned cause;             /* the cause (cause.h) that goes with `failure` */
 };
 

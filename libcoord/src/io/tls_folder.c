@@ -19,7 +19,7 @@
 enum {
     FILE_MIB_MAX = 16, /* a larger file is refused */
     SERVER_NAME_BYTES_MAX = 253,
-    /* A client may be opened between the renames of a renewal. */
+    /* Opening is retried, because it may fall between the renames of a renewal. */
     OPEN_TRIES = 6,
     OPEN_PAUSE_MS = 50,
 };
@@ -31,14 +31,14 @@ struct file {
 
 struct file_set {
     struct file files[TLS_FILES_COUNT];
-    SSL_CTX *context; /* owned; has all but the key */
+    SSL_CTX *context; /* owned; has all files except the key */
 };
 
 struct tls_folder {
     char *path; /* owned; absolute, because the application may change its directory */
     char server_name[SERVER_NAME_BYTES_MAX + 1];
     struct file_set current;
-    char why[DETAIL_BYTES]; /* of the last failed refresh */
+    char why[DETAIL_BYTES]; /* why the last refresh failed */
 };
 
 static char no_password[] = ""; /* keeps OpenSSL from asking at the terminal */
@@ -81,7 +81,8 @@ static bool read_file(struct tls_folder *f, enum tls_file kind, struct file *ret
     char path[TLS_PATH_BYTES];
     (void)tls_path(f->path, kind, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0 && errno == ENOENT && kind == TLS_FILE_PINS) /* a wrong `ln -s` must not unpin */
+    /* A dangling link must not turn pins off. */
+    if (fd < 0 && errno == ENOENT && kind == TLS_FILE_PINS)
         return lstat(path, &(struct stat){0}) != 0 ||
                refuse(f, kind, "is a link to a missing file");
     if (fd < 0)
@@ -116,8 +117,9 @@ static BIO *bio_of(const struct file *file)
     return bio;
 }
 
-/* The decoder leaves the key in the stack below its caller, and in the vector registers that memcpy
- * uses. Copying zeros overwrites those; the volatile pointer keeps the calls. */
+/* Overwrites the copies of the key that OpenSSL's decoder leaves in the stack below its caller, and
+ * in the vector registers that memcpy uses. The volatile pointer keeps the compiler from removing
+ * the calls. */
 __attribute__((noinline)) static void erase_traces(void)
 {
     char below[16 * 1024];
@@ -128,7 +130,8 @@ __attribute__((noinline)) static void erase_traces(void)
     explicit_bzero(below, sizeof below);
 }
 
-/* PEM_read_bio_PrivateKey would not erase the key's text. */
+/* Parses the private key. It avoids PEM_read_bio_PrivateKey, which would not erase the key's
+ * text. */
 static EVP_PKEY *parse_key(const struct file *file)
 {
     BIO *bio = bio_of(file);
@@ -215,7 +218,7 @@ static struct slice pins_of(const struct file_set *set)
     return slice_of(set->files[TLS_FILE_PINS].data, set->files[TLS_FILE_PINS].length);
 }
 
-/* Likewise, a client that had pins never goes on without them. */
+/* A client that had pins never goes on without them. */
 static bool check_pins(struct tls_folder *f, const struct file_set *set)
 {
     const char *problem = pins_of(set).data != NULL           ? pins_error(pins_of(set))
@@ -262,7 +265,8 @@ static bool refresh(struct tls_folder *f)
 
 /* ---- connections ---- */
 
-/* If a later connection has found renewed files, this handshake fails and is tried again. */
+/* Gives OpenSSL the key for a handshake. If a later connection has loaded renewed files meanwhile,
+ * this handshake fails and is tried again. */
 static int on_certificate_request(SSL *ssl, void *context)
 {
     const struct file *file = &((struct tls_folder *)context)->current.files[TLS_FILE_KEY];
@@ -301,14 +305,16 @@ const char *tls_folder_server_name(const struct tls_folder *f)
 
 /* ---- opening ---- */
 
-/* NULL if it is unset or empty. */
+/* Returns the given setting, or else the variable's value. Returns NULL if that is unset or
+ * empty. */
 static const char *setting(const char *given, const char *variable)
 {
     const char *text = given != NULL ? given : secure_getenv(variable);
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-/* Symbolic links stay unresolved: a renewal may switch one. */
+/* Returns an absolute copy of the path. Symbolic links stay unresolved, because a renewal may
+ * switch one. */
 static char *absolute(const char *path)
 {
     char *directory = path[0] != '/' ? getcwd(NULL, 0) : NULL, *joined;

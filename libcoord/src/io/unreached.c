@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Older information is not reported. Longer than a session waits for one silent server. */
+/* Information older than this is not reported. It is longer than a session waits for one silent
+ * server. */
 enum { RECENT_MS = CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS + 2000 };
 
 static bool is_recent(int64_t at_ns)
@@ -19,7 +20,8 @@ void unreached_note_leader(struct coord_client *client, const char *address)
     search_unlock(client);
 }
 
-/* After a restore most endpoints are dead, and their failures would hide the reason. */
+/* Remembers a refusal because of an epoch separately. After a restore most endpoints are dead, and
+ * their failures would hide that reason. */
 static void note_epoch_refusal(const struct conn *c)
 {
     struct coord_client *client = c->client;

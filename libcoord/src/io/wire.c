@@ -15,9 +15,9 @@
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/uncancellable.h"
 
-enum { AWAIT_US = 2000 }; /* rounded up to the kernel's tick; a cancel is noticed afterwards */
+enum { AWAIT_US = 2000 }; /* the kernel rounds it up to a tick; a cancel is noticed afterwards */
 
-/* Makes `ready` come, and wire_read fail. */
+/* Shuts the socket down, so that `ready` is called and wire_read fails. */
 static void hang_up(struct wire *w)
 {
     (void)shutdown(w->source.fd, SHUT_RDWR);
@@ -84,7 +84,8 @@ static const char *read_encrypted(struct wire *w, struct slice *ret)
     return t->failure[0] != '\0' ? t->failure : NULL;
 }
 
-/* At most one write waits in encrypted form. */
+/* Encrypts and sends the bytes. It takes none while an earlier write is still waiting in encrypted
+ * form. */
 static size_t write_encrypted(struct wire *w, struct slice bytes)
 {
     if (!w->tls->established || w->full)
@@ -94,7 +95,8 @@ static size_t write_encrypted(struct wire *w, struct slice bytes)
     return bytes.length;
 }
 
-/* For wire_await. If this fails, it returns at once and the polling thread reads. */
+/* Lets recv block for AWAIT_US, for wire_await. If this fails, wire_await returns at once and the
+ * polling thread reads. */
 static void allow_blocking(int fd)
 {
     const struct timeval timeout = {.tv_usec = AWAIT_US};

@@ -11,12 +11,13 @@
 struct wire {
     struct poller *poller; /* NULL unless it is open */
     struct source source;
-    struct tls *tls;      /* owned; NULL: plain */
-    bool full;            /* the last write was short: `ready` is also called when there is room */
-    bool lent;            /* `ready` is not called for input */
-    bool has_borrower;    /* until wire_return, also after a recall */
-    uint64_t acked_bytes; /* at the last wire_upload_age_ms */
-    unsigned cause;       /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
+    struct tls *tls;   /* owned; NULL: plain */
+    bool full;         /* the last write was short: `ready` is also called when there is room */
+    bool lent;         /* `ready` is not called for input */
+    bool has_borrower; /* set until wire_return, even after a recall */
+    /* The bytes that the peer had acknowledged at the last wire_upload_age_ms. */
+    uint64_t acked_bytes;
+    unsigned cause; /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
 };
 
 /* Adds a connected socket to the poller, and takes ownership of it and of `tls`. Returns 0 or an

@@ -3,8 +3,8 @@
  *
  * Once a forwarder has worked, later callers take it at once, and a probe tries the address now and
  * then. A firewall may drop all packets to the members' own addresses. So a client that uses a
- * proxy waits for these only once, and then takes the proxy for all members that have never
- * answered. */
+ * proxy waits for those addresses only once, and then takes the proxy for all members that have
+ * never answered. */
 #include "libcoord/src/search/inner.h"
 
 enum {
@@ -12,7 +12,7 @@ enum {
     PROBE_DOUBLINGS_MAX = 5,
     PROBE_WAIT_MS = 2000,
     MEMBER_WAIT_MS_MIN =
-        10, /* each later attempt gets this, so that a refusal can name its reason */
+        10, /* later attempts wait this long, so that a refusal can give its reason */
 };
 
 /* ---- the members' own addresses ---- */

@@ -6,8 +6,9 @@
 #include "libcoord/src/search/inner.h"
 
 enum {
-    HEDGE_MORE_MS = 40,  /* each hedge lengthens the time until the next */
-    HEDGE_MS_MAX = 1000, /* the first waits that long too if the members' own addresses may work */
+    HEDGE_MORE_MS = 40, /* each hedge adds this to the time until the next */
+    /* Also the delay of the first hedge, if the members' own addresses may work. */
+    HEDGE_MS_MAX = 1000,
 };
 
 int64_t hedges_interval_ns(const struct remote *r)
@@ -17,8 +18,8 @@ int64_t hedges_interval_ns(const struct remote *r)
     return search_timeout_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
 }
 
-/* A forwarder sends its response headers at once, however slow the leader is. So any bytes from it
- * show that the connection works. */
+/* True if the connection has been silent since somebody began to wait. A forwarder sends its
+ * response headers at once, however slow the leader is, so any bytes from it count. */
 static bool is_silent(const struct remote *r)
 {
     const struct dialled *c = &r->connections[0];

@@ -20,7 +20,7 @@ static inline bool remote_leads_term(const struct remote *r, uint64_t term)
 {
     return r->member != 0 && r->member == (uint16_t)term;
 }
-/* Like remote_ask, for a stream whose silence says nothing of the server. */
+/* Like remote_ask, for a stream whose silence does not mean that the server has failed. */
 uint32_t remote_use(struct remote *r);
 /* Forgets what is known of the first connection, which has been replaced. */
 void remote_renew(struct remote *r);

@@ -7,7 +7,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 
-enum { LISTED_ONLY_PAUSES = 32 }; /* after so many, the leader may be behind an unlisted address */
+enum { LISTED_ONLY_PAUSES = 32 }; /* after this many pauses, unlisted addresses are tried too */
 
 /* ---- addresses ---- */
 
@@ -75,7 +75,7 @@ void leader_search_init(struct leader_search *f, const struct client_session_con
     f->current = f->turn = (uint32_t)prng_below(prng, f->endpoints_count);
     uint32_t leader = 0;
     if (config->leader != NULL && endpoint_learn(f, config->leader, &leader))
-        f->turn = (leader + f->endpoints_count - 1) % f->endpoints_count; /* so that it is next */
+        f->turn = (leader + f->endpoints_count - 1) % f->endpoints_count; /* ask it next */
     f->backoff_ms = 2 * CLIENT_SESSION_BACKOFF_MIN_MS;
     /* Two round trips to connect, one for the answer. */
     f->timeout_ms = CLIENT_SESSION_BEGIN_TIMEOUT_MS + 3 * config->round_trip_ms;
@@ -176,7 +176,7 @@ static bool choose_in_turn(struct leader_search *f, int64_t now_ns)
 
 static bool choose_untried(struct leader_search *f, int64_t now_ns)
 {
-    if (f->tried_count == 0 && f->endpoints_count > 1) /* each other server is as likely next */
+    if (f->tried_count == 0 && f->endpoints_count > 1) /* choose any other server at random */
         f->turn = (f->asked + f->draw % (f->endpoints_count - 1)) % f->endpoints_count;
     else if (f->asked != f->current && f->turn == f->current) /* only its forwarder has failed */
         f->turn = (f->turn + f->endpoints_count - 1) % f->endpoints_count;
@@ -202,7 +202,7 @@ void leader_search_resume(struct leader_search *f, int64_t now_ns)
 {
     if (choose_in_turn(f, now_ns))
         return;
-    f->turn = (f->turn + 1) % f->endpoints_count; /* all are avoided */
+    f->turn = (f->turn + 1) % f->endpoints_count; /* all servers are avoided */
     choose(f, f->turn);
 }
 
@@ -227,8 +227,9 @@ uint32_t leader_search_timeout_ms(const struct leader_search *f)
 
 /* ---- outcomes ---- */
 
-/* One silent server is no reason to wait longer for another. And a proxy may have chosen a stopped
- * server: longer waits would leave few tries within the lease. */
+/* Only the silent server's timeout doubles. Through a proxy, it doubles only after several tries,
+ * because the proxy may have chosen a stopped server, and longer waits would leave few tries within
+ * the lease. */
 void leader_search_timed_out(struct leader_search *f, bool proxied)
 {
     enum { UNLUCKY_TRIES = 5 };
@@ -236,7 +237,7 @@ void leader_search_timed_out(struct leader_search *f, bool proxied)
     if (f->unlucky_count == 0 &&
         leader_search_timeout_ms(f) < CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS) {
         if (proxied)
-            f->timeout_ms *= 2; /* every member may be behind it */
+            f->timeout_ms *= 2; /* the proxy may lead to any member */
         else
             f->endpoints[f->asked].doublings_count++;
     }
@@ -258,8 +259,8 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
     uint32_t to = 0;
     note_answer(f, proxied);
     bool named = address != NULL && endpoint_learn(f, address, &to);
-    /* A forwarder that names the current server may have only just learned that it leads. If it
-     * does so again, it does not forward. */
+    /* A forwarder that names the current server may have only just learned that this server leads,
+     * so the first such redirect is followed. A second one shows that it does not forward. */
     bool is_news = to != f->current || (to != f->asked && f->redirects_count == 0);
     *ret_leader = named && is_news ? f->endpoints[to].address : "";
     if (!named)

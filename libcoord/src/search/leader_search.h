@@ -19,15 +19,15 @@
 #include "libcoord/base/prng.h"
 #include "libcoord/src/session/session.h"
 
-enum { CLIENT_REDIRECTS_MAX = 4 }; /* in a row; then nobody leads */
+enum { CLIENT_REDIRECTS_MAX = 4 }; /* in a row; after more, no server is assumed to lead */
 
 struct client_endpoint {
     char *address;   /* owned */
     bool learned;    /* from a redirect or a member list; may be forgotten */
     bool unlisted;   /* not in the latest member list: a former member, an alias or a proxy */
     bool has_broken; /* it is avoided because its stream broke, and not for silence */
-    bool was_silent; /* since the last pause; it is skipped until the next */
-    uint8_t doublings_count; /* of its timeout */
+    bool was_silent; /* it was silent since the last pause, and is skipped until the next */
+    uint8_t doublings_count; /* how often its timeout has doubled */
     int64_t avoid_until_ns;
 };
 
@@ -35,14 +35,14 @@ struct leader_search {
     uint32_t endpoints_count, current;
     uint32_t asked; /* `current`, or the member that forwards to it */
     struct list_version members;
-    uint32_t listed_credit;   /* failures until unlisted endpoints are tried too */
-    uint32_t pauses_count;    /* since the leader was last found */
-    uint32_t turn;            /* the last endpoint that was chosen in turn, and not by a redirect */
-    uint32_t tried_count;     /* endpoints since the last pause, or since the leader was found */
-    uint32_t redirects_count; /* in a row */
-    uint32_t draw;            /* random: where the turn begins when the leader is lost */
+    uint32_t listed_credit; /* failures until unlisted endpoints are tried too */
+    uint32_t pauses_count;  /* pauses since the leader was last found */
+    uint32_t turn;          /* the last endpoint that was chosen in turn, and not by a redirect */
+    uint32_t tried_count; /* endpoints tried since the last pause, or since the leader was found */
+    uint32_t redirects_count; /* consecutive redirects */
+    uint32_t draw; /* a random number that decides where the turn begins when the leader is lost */
     uint32_t backoff_ms;
-    uint32_t timeout_ms;    /* for a server that has not been silent yet */
+    uint32_t timeout_ms;    /* the timeout for a server that has not been silent yet */
     uint32_t unlucky_count; /* silent tries through a proxy, with its present timeout */
     struct client_endpoint endpoints[CLIENT_SESSION_ADDRESSES_MAX];
 };
@@ -59,9 +59,10 @@ static inline const char *leader_search_address(const struct leader_search *f)
     return f->endpoints[f->current].address;
 }
 
-/* The stream to the current server goes through the member at this address. */
+/* Records that the stream to the current server goes through the member at this address. */
 void leader_search_forwarded(struct leader_search *f, const char *address);
-/* The stream is replaced by one to this address; NULL: to the current server. */
+/* Records that the stream is replaced by one to this address, or to the current server if `address`
+ * is NULL. */
 void leader_search_again(struct leader_search *f, const char *address);
 /* Returns how long the current server gets to answer. */
 uint32_t leader_search_timeout_ms(const struct leader_search *f);
@@ -70,21 +71,22 @@ uint32_t leader_search_timeout_ms(const struct leader_search *f);
 int64_t leader_search_pause(struct leader_search *f, struct prng *prng);
 void leader_search_resume(struct leader_search *f, int64_t now_ns);
 
-/* The current server gave no answer within its timeout, which grows. leader_search_lost follows.
- * `proxied`, here and below: a load balancer may have chosen the server. */
+/* Reports that the current server gave no answer within its timeout, which may then grow. Call
+ * leader_search_lost next. Here and below, `proxied` says that a load balancer may have chosen the
+ * server. */
 void leader_search_timed_out(struct leader_search *f, bool proxied);
-/* The current server is of no use, and is avoided for so long. */
+/* Reports that the current server is of no use. It is avoided for `avoid_ms`. */
 bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms);
-/* The current server does not lead, and names this address, which may be NULL or empty.
- * *ret_leader is that address, or "" if the answer is a dead end. */
+/* Reports that the current server does not lead, and has named this address, which may be NULL or
+ * empty. *ret_leader is that address, or "" if the answer is a dead end. */
 bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
                             bool proxied, const char **ret_leader);
 /* Chooses a later leader that a follower has named. Returns false if the address is invalid, or if
  * the caller is already asking there. No pause follows then. */
 bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
-/* The current server leads. */
+/* Reports that the current server leads. */
 void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng);
-/* Replaces the learned addresses. False if the list is not later than the last one. */
+/* Replaces the learned addresses. Returns false if the list is not later than the last one. */
 bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list,
                            bool proxied);
 

@@ -46,7 +46,8 @@ static void begin_pause(struct client_search *s, struct lookout *l)
     l->delay_ns = standby_delay_ns(s);
 }
 
-/* Gives the follower up. A stream that has lasted a while ends the row of failures. */
+/* Gives up on the follower, and starts a pause. A stream that has lasted a while resets the count
+ * of failures. */
 static void pass_over(struct client_search *s, struct lookout *l)
 {
     bool has_settled = is_connected(l) && s->now_ns - l->since_ns >= ms_to_ns(SEARCH_TRUSTED_MS);
@@ -136,7 +137,7 @@ static int64_t due_ns(const struct client_search *s, const struct lookout *l)
 static void advance(struct client_search *s, struct lookout *l)
 {
     if (l->follower != NULL && !l->is_standby && !is_looking(s))
-        ask(s, l, l->follower); /* from now on the server may end it */
+        ask(s, l, l->follower); /* reopen as a standby, which the server may end */
     if (due_ns(s, l) > s->now_ns)
         return;
     if (l->follower != NULL)
@@ -204,8 +205,9 @@ static void set_leader(struct client_search *s, uint64_t term, struct remote *le
     }
 }
 
-/* An earlier term counts too: terms start again in a restored cell. If a session returns, the
- * lookouts may have failed for the same reason, and their pauses begin anew. */
+/* An earlier term is accepted too, because terms start again in a restored cell. If a session
+ * returns, the lookouts may have failed for the same reason as the session, so their pauses start
+ * over. */
 void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns)
 {
     if (term != s->term && s->term != 0)
@@ -240,8 +242,9 @@ static void take_news(struct client_search *s, struct lookout *l, uint64_t term,
     begin_pause(s, l);
 }
 
-/* The follower may be cut off, so a second lookout replaces this one. During an election all
- * followers say this, so the client keeps the connection until it has another. */
+/* Handles a follower's report that it has no leader. The follower may be cut off, so a second
+ * lookout replaces this one. During an election all followers report this, so the client keeps the
+ * connection until it has another. */
 static void take_no_leader(struct client_search *s, struct lookout *l)
 {
     remote_failed(l->follower);

@@ -5,11 +5,11 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
-/* A refused client costs a server at most one handshake in this time. */
+/* A refused client dials again only after this time, so that it costs a server few handshakes. */
 enum { REFUSAL_KEPT_MS = 1000 };
 enum {
-    LED_KEPT_MS = 500,  /* a proxy's connection is kept so long after the leader answered on it */
-    ELECTION_MS = 1500, /* for the servers to elect the next leader */
+    LED_KEPT_MS = 500,  /* a proxy's connection is kept this long after the leader answered on it */
+    ELECTION_MS = 1500, /* the time that the servers get to elect the next leader */
 };
 
 static int64_t age_ns(const struct remote *r)
@@ -27,7 +27,8 @@ void remote_renew(struct remote *r)
     r->is_doubted = r->is_misled = r->has_turned_away = false;
 }
 
-/* Proxies allow about 100 streams on a connection, and that of a session never ends. */
+/* Dials unless the connection is usable. A full connection is replaced too: proxies allow about 100
+ * streams on each, and a session's stream never ends. */
 static void ensure_connection(struct remote *r)
 {
     struct dialled *c = &r->connections[0];
@@ -77,7 +78,8 @@ void remote_close_if_unused(struct remote *r)
 {
     if (r->users_count == 0)
         remote_hang_up(r, 0);
-    else if (r->users_count == r->errands_count) /* a standby would go on forwarding that stream */
+    /* Otherwise a standby would keep forwarding the KeepAlives. */
+    else if (r->users_count == r->errands_count)
         (void)search_order(r, SEARCH_END_BEATS);
 }
 
@@ -104,7 +106,8 @@ void remote_begin_beats(struct remote *r)
 
 /* ---- answers ---- */
 
-/* An old connection says nothing of the new one. */
+/* A message on an earlier connection is ignored, because it proves nothing about the current
+ * one. */
 void remote_heard(struct remote *r, uint32_t connection)
 {
     if (r->number == connection)
@@ -187,12 +190,12 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
         (void)search_order(r, SEARCH_END_BEATS);
 }
 
-/* The call's deadline may have been short, so the longest wait of any call counts. A connection
- * that is not ready has its own timeouts. */
+/* The silence counts from the oldest unanswered call, because this call's deadline may have been
+ * short. A connection that is not ready has its own timeouts. */
 void remote_unanswered(struct remote *r, uint32_t connection)
 {
     if (!is_ready(r))
-        r->asked_ns = 0; /* nobody was asked yet */
+        r->asked_ns = 0; /* no request has left yet */
     else if (r->search->now_ns - r->asked_ns >= ms_to_ns(SEARCH_SILENCE_MS))
         remote_doubt(r, connection, r->asked_ns);
 }

@@ -137,7 +137,8 @@ enum route_verdict route_tick(struct route *w, enum route_reach reach)
 }
 
 /* If a forwarder declines a call for a member, the call goes to the member's own address again.
- * That address may merely have been slow. Otherwise it yields the reason for the failure. */
+ * That address may merely have been slow. If it is unreachable, the attempt yields the reason for
+ * the failure. */
 enum route_verdict route_declined(struct route *w, bool is_outdated)
 {
     if (w->is_forwarded && !route_seeks_leader(w->kind)) {
@@ -165,7 +166,8 @@ void route_answered(struct route *w)
     forwarder_not_needed(w->server);
 }
 
-/* No stream keeps a forwarder's connection open between two calls, so no connection is closed. */
+/* If the call was forwarded, no connection is closed, because no stream would keep the forwarder's
+ * open between two calls. */
 void route_leads(const struct route *w)
 {
     struct client_search *s = w->target->search;

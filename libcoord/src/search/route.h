@@ -11,10 +11,10 @@
 
 enum route_kind {
     ROUTE_MEMBER,  /* a call for this member */
-    ROUTE_SURVEY,  /* the same, but a port mapping may lead it to another member */
+    ROUTE_SURVEY,  /* like ROUTE_MEMBER, but a port mapping may lead it to another member */
     ROUTE_ADDRESS, /* a call for whoever is at the address; it is never forwarded */
-    /* These seek the leader. The caller tries other members if the route fails (leader_search.h).
-     */
+    /* The kinds below seek the leader. The caller tries other members if the route fails
+     * (leader_search.h). */
     ROUTE_WRITE, /* a call that must not be repeated */
     ROUTE_READ,  /* a call that may be repeated, so it ends when there is a better route */
     ROUTE_SESSION,
@@ -31,8 +31,8 @@ enum route_reach { REACH_NOTHING, REACH_SOCKET, REACH_LOCAL, REACH_SERVER };
  * stream went. */
 struct route {
     enum route_kind kind;
-    struct remote *target, *server; /* borrowed; the second forwards to the first, or is the same */
-    uint32_t connection;            /* of `server` */
+    struct remote *target, *server; /* borrowed; `server` forwards to `target`, or is the same */
+    uint32_t connection;            /* the number of the connection to `server` */
     bool is_open;
     bool is_forwarded;
     bool is_by_standby; /* the stream is forwarded only to save a handshake */
@@ -40,13 +40,13 @@ struct route {
     uint32_t
         member; /* the target's id for the forwarder; 0: unknown, so it is named as the leader */
     bool is_proxied;  /* `server` is a proxy */
-    bool is_alone;    /* nobody else used the connection when it began */
+    bool is_alone;    /* nobody else used the connection when the stream began */
     bool begins;      /* no session has attached on the stream yet */
     bool may_detour;  /* a forwarder may still take over */
-    bool looks_out;   /* it asks for lookouts; this outlasts a stream */
-    int64_t since_ns; /* of route_begin */
-    int64_t wake_ns;  /* route_tick is due then */
-    /* What the next route_begin does, after ROUTE_AGAIN. */
+    bool looks_out;   /* the route asks for lookouts; this outlasts a stream */
+    int64_t since_ns; /* the time of route_begin */
+    int64_t wake_ns;  /* when route_tick is due */
+    /* Set after ROUTE_AGAIN: the next route_begin must use `detour`. */
     bool is_bound;
     struct remote *detour; /* if is_bound: the forwarder, or NULL for the target's own address */
 };
@@ -77,33 +77,34 @@ struct remote *route_forwarder(struct remote *target, enum route_kind kind);
 
 /* ---- the caller's reports ---- */
 
-/* A message has come on a session's stream. */
+/* Reports that a message has arrived on a session's stream. */
 void route_heard(struct route *w);
-/* A call has got its answer. */
+/* Reports that a call has got its answer. */
 void route_answered(struct route *w);
-/* The leader has answered a call. */
+/* Reports that the leader has answered a call. */
 void route_leads(const struct route *w);
 /* What the leader's answer to Open or Attach says. Leaders of earlier releases leave out the term
  * or the count, which are then 0. */
 struct route_lease {
     uint64_t term;
-    uint64_t sessions_count; /* of the cell */
+    uint64_t sessions_count; /* the sessions in the whole cell */
 };
-/* The leader has taken the stream. `lease` is NULL if that is no session's. */
+/* Reports that the leader has taken the stream. `lease` is NULL if the stream is not a
+ * session's. */
 void route_attached(struct route *w, const struct route_lease *lease);
-/* The server knows no leader, or does not forward to it. */
+/* Reports that the server knows no leader, or does not forward to it. */
 void route_dead_end(const struct route *w);
-/* The server has refused a call, for whatever reason. */
+/* Reports that the server has refused a call, for any reason. */
 void route_turned_away(const struct route *w);
-/* A session has had no answer since that time. */
+/* Reports that a session has had no answer since that time. */
 void route_silent(const struct route *w, int64_t since_ns);
-/* A call has had no answer until its deadline. */
+/* Reports that a call has had no answer until its deadline. */
 void route_timed_out(const struct route *w);
-/* No member has named a leader since then. Proxies get new connections. */
+/* Reports that no member has named a leader since that time. Proxies then get new connections. */
 void route_none_found(struct client_search *s, int64_t since_ns);
 
-/* While any route waits in silence, followers are asked for the next leader. It then shows in the
- * search's `term` and `term_leader`, after SEARCH_WAKE. */
+/* Sets whether the route asks for lookouts. While any route does, followers are asked for the next
+ * leader, which appears in the search's `term` and `term_leader` after SEARCH_WAKE. */
 void route_look_out(struct client_search *s, struct route *w, bool looks_out);
 
 #endif

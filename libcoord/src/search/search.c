@@ -96,8 +96,8 @@ void search_add(struct client_search *s, struct remote *r)
     list_append(&s->remotes, &r->link);
 }
 
-/* A given address that is no member's counts as a proxy. It may as well be another name of one
- * member, so the rules for a proxy must cost little if it is none. */
+/* A given address that is no member's counts as a proxy. It may also be just another name of one
+ * member, so the rules for a proxy must cost little in that case. */
 void search_set_members(struct client_search *s, struct remote *const *members, const uint32_t *ids,
                         uint32_t count)
 {
@@ -130,7 +130,7 @@ void search_note_leader(struct client_search *s, struct remote *leader)
     s->named_leader_ns = s->now_ns;
 }
 
-/* A connection costs a server 30 KiB. */
+/* Unused connections to other servers are closed, because each costs its server 30 KiB. */
 void search_set_leader(struct client_search *s, struct remote *leader)
 {
     s->leader = leader;

@@ -18,14 +18,16 @@
 #include "libcoord/base/units.h"
 
 enum {
-    SEARCH_TRUSTED_MS = 2000, /* a younger connection is not replaced for silence */
-    SEARCH_SILENCE_MS = 1000, /* nor is one on which calls have waited for less than this */
+    SEARCH_TRUSTED_MS = 2000, /* a connection younger than this is not replaced for silence */
+    /* Calls must have waited this long before a connection is replaced for silence. */
+    SEARCH_SILENCE_MS = 1000,
     /* The time that an attempt to connect gets before a forwarder, a hedge or another follower is
      * tried. RFC 8305 calls it the connection attempt delay. */
     SEARCH_ATTEMPT_MS = 250,
     SEARCH_AVOIDED_MS = 10000, /* a server that gave no answer is asked last for this long */
-    SEARCH_LINGER_MS = 2000,   /* lookouts and hedges outlast a call by this, to serve the next */
-    SEARCH_HEDGES_MAX = 8,     /* of one server; a further one replaces the oldest */
+    /* Lookouts and hedges outlast a call by this long, to serve the next call. */
+    SEARCH_LINGER_MS = 2000,
+    SEARCH_HEDGES_MAX = 8, /* hedges to one server; a further one replaces the oldest */
     /* A cell of five survives the loss of its leader and one follower, so two are asked. */
     SEARCH_LOOKOUTS_MAX = 2,
 };
@@ -41,7 +43,7 @@ enum dial_state {
 /* One connection. The caller keeps all but since_ns up to date, unless the state is DIAL_NONE. */
 struct dialled {
     enum dial_state state;
-    bool is_full; /* only of a proxy: it allows no further stream on this connection */
+    bool is_full; /* only for a proxy: it allows no further stream on this connection */
     int64_t since_ns;
     int64_t ready_ns; /* 0: it has never been ready */
     int64_t heard_ns; /* when the last bytes came */
@@ -58,7 +60,7 @@ struct remote {
     bool keeps_identity;          /* the client shows its certificate there, if it has one */
     bool may_be_local;            /* the client may reach it by a UNIX socket */
     uint32_t member;              /* its id, or 0 */
-    bool is_given;                /* by the application */
+    bool is_given;                /* the application gave this address */
     bool is_listed;               /* it is given, or in the latest member list */
     bool is_proxy;     /* it is given, and no member's address: it may be a load balancer */
     bool is_mapped;    /* a port mapping leads from this member's address to another member */
@@ -77,7 +79,7 @@ struct remote {
     bool forwards;          /* it has forwarded a session, so it forwards the KeepAlives too */
     int64_t asked_ns;       /* when the first call after heard_ns began on this connection */
     int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
-    int64_t dead_end_ns;    /* when remote_misled was first called after that */
+    int64_t dead_end_ns;    /* when remote_misled was first called after led_ns */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
     uint32_t superseded;    /* the last connection that was silent while a hedge was not */
 
@@ -86,14 +88,14 @@ struct remote {
         uint32_t dialled_count; /* since hedges became wanted */
         int64_t next_ns;        /* when the next one is dialled */
         int64_t used_ns;        /* when a stream last asked for them */
-        int64_t silent_ns;      /* since when somebody has waited in vain on the connection; or 0 */
+        int64_t silent_ns;      /* since when a stream has waited in vain on the connection; or 0 */
     } hedges;
 
     /* forwarder.c */
     int64_t forwarded_ns; /* when it last answered through a forwarder */
     int64_t probe_ns;     /* when its own address is tried again */
     uint32_t probes_count;
-    int64_t probe_until_ns;    /* 0: no probe is under way */
+    int64_t probe_until_ns;    /* the probe's deadline; 0: no probe is in progress */
     uint32_t probe_connection; /* the number of the probe's connection */
 };
 
@@ -140,24 +142,24 @@ struct client_search {
     uint32_t given_count;
     bool has_cell, is_byzantine;
     uint32_t round_trip_ms; /* 0 for a nearby cell */
-    bool members_forward;   /* none is of a release before 0.5.0, as far as is known */
+    bool members_forward;   /* as far as is known, no member runs a release before 0.5.0 */
 
     struct remote *leader;       /* where the next session or call asks first */
-    struct remote *named_leader; /* by the last server that does not lead */
+    struct remote *named_leader; /* the leader that a follower named last */
     int64_t named_leader_ns;
-    struct remote *forwarder; /* the last that has forwarded for this client */
+    struct remote *forwarder; /* the last server that has forwarded for this client */
     bool has_proxy;
     int64_t
         members_until_ns; /* the end of the wait for members' own addresses; 0: none has failed */
 
     /* standby.c */
-    uint32_t sessions_count; /* of this client, with a lease */
+    uint32_t sessions_count; /* this client's sessions that have a lease */
     int64_t spread_ns; /* the time in which all clients together may make one handshake each */
     int64_t scarce_until_ns; /* see search_set_scarce */
     int64_t standby_ns;      /* when the client first dials a standby */
 
     /* lookout.c */
-    uint64_t term; /* the last that is known; 0: none */
+    uint64_t term; /* the latest known term; 0: none */
     struct remote *term_leader;
     struct remote *awaited;   /* the silent server of the latest route that asked for lookouts */
     uint32_t looking_count;   /* the routes that ask for lookouts */
@@ -165,7 +167,8 @@ struct client_search {
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
 
-    /* A step adds a bounded number for each remote. The caller resets the count. */
+    /* The orders of the current step, a bounded number for each remote. The caller resets the
+     * count. */
     struct search_order *orders; /* owned */
     uint32_t orders_count, orders_capacity;
 };
@@ -176,7 +179,7 @@ void search_release(struct client_search *s);
 void search_begin_step(struct client_search *s, int64_t now_ns);
 void search_tick(struct client_search *s);
 int64_t search_wake_at(const struct client_search *s);
-/* Hangs up everywhere, also after later calls. */
+/* Hangs up all connections, now and after any later call. */
 void search_close(struct client_search *s);
 /* Asserts SR1 to SR3 of README.md. For tests. */
 void search_check(const struct client_search *s);
@@ -193,7 +196,7 @@ static inline struct remote *search_next(const struct client_search *s, const st
 /* Replaces the member list. */
 void search_set_members(struct client_search *s, struct remote *const *members, const uint32_t *ids,
                         uint32_t count);
-/* Gives the standby up until that time, because the process has few descriptors left. */
+/* Gives up the standby until that time, because the process has few descriptors left. */
 void search_set_scarce(struct client_search *s, int64_t until_ns);
 /* Computes the spread from the number of sessions in the cell. */
 void search_set_spread(struct client_search *s, uint64_t sessions_count);

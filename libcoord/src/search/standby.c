@@ -11,12 +11,12 @@ enum {
     SPREAD_MS_PER_CLIENT = 10,
     SPREAD_MS_MAX = 120000,
     MOVE_SPREADS =
-        3, /* moves take so many spreads, because one server makes all their handshakes */
+        3, /* moves are spread this many times wider, as one server makes their handshakes */
 };
 
 /* ---- the spread ---- */
 
-/* The other clients probably have as many sessions as this one. */
+/* The estimate assumes that the other clients have as many sessions as this one. */
 void search_set_spread(struct client_search *s, uint64_t sessions_count)
 {
     uint64_t clients_count = sessions_count / (s->sessions_count != 0 ? s->sessions_count : 1);
@@ -59,7 +59,7 @@ void search_set_scarce(struct client_search *s, int64_t until_ns)
     s->scarce_until_ns = until_ns;
 }
 
-/* A UNIX socket needs no handshake. */
+/* A client on the leader's machine needs no standby, because a UNIX socket needs no handshake. */
 int64_t standby_wanted_from(const struct client_search *s)
 {
     bool is_useful = s->sessions_count > 0 && s->members_forward && s->term != 0 &&

@@ -1,13 +1,14 @@
 /* session_leader_watch.c - leaves a silent leader as soon as it has a successor.
  *
- * A session cannot tell a dead machine from a slow leader, or from a lock that stays held. So one
- * that waits in silence keeps its link, and has a follower asked for the leader of a later term.
- * The answer is only a hint: it moves the link, and the lease does not depend on it.
+ * A session cannot tell a dead machine from a slow leader, or from a lock that stays held. So a
+ * session that waits in silence keeps its link, and meanwhile a follower is asked for the leader of
+ * a later term. The answer is only a hint: it moves the link, and the lease does not depend on it.
  *
  * An idle session asks nobody. Its next KeepAlive finds the silence in time. */
 #include "libcoord/src/session/session_internal.h"
 
-/* A leader before 0.4.0 names no term, so no other term is known to be later. */
+/* Returns whether the session can look for a successor. A leader before 0.4.0 names no term, so no
+ * other term is known to be later. */
 static bool can_follow(const struct client_session *s)
 {
     return s->search.endpoints_count > 1 && (s->term != 0 || s->link != CLIENT_LINK_ATTACHED);

@@ -1,4 +1,4 @@
-/* session_outage.h - tells an outage from a cell that answers, but not in time for a call. */
+/* session_outage.h - distinguishes an outage from a cell that answers, but too late for a call. */
 #ifndef LIBCOORD_SESSION_OUTAGE_H
 #define LIBCOORD_SESSION_OUTAGE_H
 
