@@ -1,9 +1,9 @@
 /* backup.c - what coord_backup adds in a Byzantine cell, where its source may lie.
  *
- * Four members reported an acknowledged write. One of any four that answer later is an honest one
- * of those, so the backup must reach the fourth-lowest decided slot. The file's header names its
- * slot, and three members must give that slot's root. The root bounds the size and the time, and
- * the records must have it. */
+ * Four members have reported each acknowledged write, and any four that answer later include an
+ * honest one of them. So the backup must reach the fourth-lowest decided slot. The file's header
+ * names its slot, and three members must give that slot's root. The root bounds the size and the
+ * time, and the records must match it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +18,8 @@
 enum {
     ROOT_BYTES = LTHASH_DIGEST_BYTES + 8,
     ROOT_WAIT_MS = 5000,
-    /* A source gets so long, and a millisecond for so many bytes: of the state while it prepares
-     * the file, and of the file that has arrived. */
+    /* A source is allowed GRACE_MS, plus a millisecond for each PREPARED_BYTES_PER_MS of the state,
+     * and for each SENT_BYTES_PER_MS that have arrived. */
     GRACE_MS = 20000,
     PREPARED_BYTES_PER_MS = 2048,
     SENT_BYTES_PER_MS = 64,
@@ -30,9 +30,9 @@ struct download_check {
     char name[PLAIN_BACKUP_NAME_BYTES];
     uint64_t epoch, state_bytes;
 
-    /* Of the source in use. */
+    /* The fields below describe the current source. */
     struct plain_backup_reader file;
-    struct lthash_crypto crypto; /* while a piece is read */
+    struct lthash_crypto crypto; /* valid while a piece is read */
     struct lthash sum;
     struct lthash_digest so_far, root;
     bool has_root;
@@ -68,7 +68,8 @@ static uint64_t bytes_of(const Coord__V1__MemberStatus *m)
     return m->state_bytes;
 }
 
-/* The lowest slot that four members have not passed; UINT64_MAX with fewer answers. */
+/* Returns the lowest decided slot that four members have not passed, or UINT64_MAX if fewer have
+ * answered. */
 static uint64_t covering_slot(const struct agreed_status *t)
 {
     uint64_t lowest = UINT64_MAX;
@@ -163,7 +164,8 @@ static const char *error_of_header(const struct download *d)
     return h->slot < d->request.min_slot ? "the backup lacks acknowledged writes" : NULL;
 }
 
-/* NULL, or why the source has failed. Replaces what the piece says of the file. */
+/* Checks a piece of the file, and overwrites the source's description of the file with verified
+ * values. Returns NULL, or why the source has failed. */
 static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
 {
     struct download_check *k = d->check;

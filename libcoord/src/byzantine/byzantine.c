@@ -12,7 +12,7 @@
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 
-enum { OWN_WARNINGS_MAX = 8 }; /* of one member; the rest is left out */
+enum { OWN_WARNINGS_MAX = 8 }; /* warnings shown per member; further ones are dropped */
 
 typedef Coord__V1__MemberStatus status;
 
@@ -60,12 +60,13 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
         m->address = unconst(address != NULL ? address : reached_at[i]);
         m->alive = m->ready = t->of[i] != NULL;
         m->program_level = m->alive ? t->of[i]->program_level : 0;
-        k->cell.level_hold |= m->alive && t->of[i]->level_hold; /* one member is enough for that */
+        k->cell.level_hold |= m->alive && t->of[i]->level_hold; /* one member can hold the level */
         m->behind = m->alive && t->of[i]->applied < applied ? applied - t->of[i]->applied : 0;
     }
 }
 
-/* A member's status, with all that it says of the cell and of others replaced. */
+/* Returns a copy of a member's status in which everything about the cell and about other members is
+ * replaced by what three members agree on. */
 static status own_word(const status *said, uint32_t id, struct consensus *k,
                        const struct agreed_status *t)
 {
@@ -168,7 +169,8 @@ static void warn_of_admission(coord_status *s, const struct agreed_status *t)
     }
 }
 
-/* A replaced machine may still run. It keeps its key set, and its successor takes its place. */
+/* Adds an answer to `t`. A replaced machine may still run and answer, so of two answers for one
+ * member, the one with the later key set is kept. */
 static bool add_latest(struct agreed_status *t, uint32_t id, const Coord__V1__Answer *answer)
 {
     if (!agreed_status_add(t, id, answer))
@@ -178,7 +180,8 @@ static bool add_latest(struct agreed_status *t, uint32_t id, const Coord__V1__An
     return true;
 }
 
-/* True if three name an address of a missing or outdated member that was not asked. */
+/* Adds the agreed address of each missing or outdated member to the addresses to ask. Returns
+ * whether any was new. */
 static bool ask_more(struct survey *survey, const struct agreed_status *t)
 {
     const uint64_t key_set = agreed_floor(t, key_set_of);
@@ -230,7 +233,8 @@ static coord_error surveyed(struct call *c, coord_error e)
     return e;
 }
 
-/* Three members agree on what it says of the cell. A member's row is its own word. */
+/* Gets the status of a Byzantine cell. Facts about the cell need three equal answers, whereas a
+ * member's own row rests on its answer alone. */
 static coord_error byzantine_status(struct call *c, int64_t wait_ms)
 {
     survey_begin(c, wait_ms);
@@ -253,7 +257,7 @@ static coord_error take_list(struct call *c, coord_error e)
 static coord_error ask_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
                                const char *address)
 {
-    if (change == NULL) { /* the list that three members agree on */
+    if (change == NULL) { /* return the list that three members agree on */
         call_then(c, take_list);
         return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
     }
@@ -296,7 +300,7 @@ const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_
     return NULL;
 }
 
-/* Three servers that suspect the leader end its view. */
+/* Judges the answers to a step-down. The view ends once three servers suspect the leader. */
 static coord_error suspected(struct call *c, coord_error e)
 {
     const struct address_list *asked = c->state;
@@ -318,7 +322,8 @@ static coord_error suspected(struct call *c, coord_error e)
     return fail(COORD_ERR_MAYBE_APPLIED, "fewer than three servers confirmed: %s", reasons);
 }
 
-/* The request names the next leader, so a server that gets it late does not depose that one too. */
+/* Sends the step-down to all servers. It names the next leader, so that a server that gets it late
+ * does not depose that one too. */
 static coord_error leader_known(struct call *c, coord_error e)
 {
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
@@ -352,7 +357,7 @@ const struct cell_kind byzantine_cell = {
     .step_down = byzantine_step_down,
     .backup = download_check_begin,
     .members = ask_members,
-    /* A hostile message grows sixty times when it is unpacked. */
+    /* These limits are low, because a hostile message can grow sixty times when it is unpacked. */
     .answer_bytes_max = 4 << 20,
     .status_bytes_max = 64 << 10,
     .beats_bytes_max = 2 << 20,

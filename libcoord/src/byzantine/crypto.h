@@ -6,12 +6,14 @@
 
 #include "libcoord/base/lthash.h"
 
-/* These enclose a use of the functions, like libssl_enter and libssl_leave. False: the process is
- * exiting, and crypto_end must not follow. */
+/* crypto_begin and crypto_end enclose each use of these functions, like libssl_enter and
+ * libssl_leave. crypto_begin returns false if the process is exiting; crypto_end must not follow
+ * then. */
 bool crypto_begin(struct lthash_crypto *ret);
 void crypto_end(struct lthash_crypto *c);
 
-/* Both are DER: a SubjectPublicKeyInfo, and a signature of the text's SHA-256. */
+/* Verifies a signature of the text's SHA-256. The key is a SubjectPublicKeyInfo, and both are in
+ * DER. */
 bool crypto_verify(struct slice key, struct slice text, struct slice signature);
 
 #endif

@@ -1,8 +1,8 @@
 /* evidence.c - coord_evidence_get: fetches the proof that a member has lied, and checks it.
  *
- * The key and the key set come from three equal answers. Two contradicting statements then speak
- * for themselves, whoever brings them. An invalid block counts only if three members hold a proof.
- */
+ * The key and the key set come from three equal answers. Two contradicting statements are then a
+ * proof, whichever member supplies them. An invalid block counts only if three members hold a
+ * proof. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@ struct inquiry {
     struct address_list addresses;
     uint64_t key_set;
     uint8_t genesis[PROOF_HASH_BYTES], key[PROOF_KEY_BYTES];
-    struct proof proofs[JURY_MEMBERS]; /* by their holders; count 0: none */
+    struct proof proofs[JURY_MEMBERS]; /* indexed by the member that holds it; count 0: none */
 };
 
 static coord_error ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
@@ -85,7 +85,8 @@ static bool is_signed(const struct inquiry *q, const struct proof *p)
     return true;
 }
 
-/* A contradiction weighs most, and then the block that most members name. */
+/* Ranks a proof. A contradiction ranks highest, and then the invalid block that most members
+ * name. */
 static uint32_t weight_of(const struct inquiry *q, const struct proof *p)
 {
     uint32_t weight = 0;

@@ -23,7 +23,8 @@ static coord_error give_up(const struct call *c, coord_error e)
                                                "`coordctl level` shows each one's level");
 }
 
-/* One upgraded member can hold the level, so the older programs' refusal is not final. */
+/* Judges the answers to the request. One upgraded member is enough to hold the level, so a refusal
+ * by older programs is not final. */
 static coord_error requested(struct call *c, coord_error e)
 {
     const struct survey *survey = c->state;

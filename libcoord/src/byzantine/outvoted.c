@@ -10,7 +10,7 @@
 #define CAVEAT "(this client's observation, not a proof)"
 
 static void (*own_listener)(uint32_t member);
-static _Atomic uint64_t told_keys[JURY_MEMBERS]; /* of which the listener has heard last, or 0 */
+static _Atomic uint64_t told_keys[JURY_MEMBERS]; /* the key last reported to the listener, or 0 */
 
 void outvoted_listen(void (*listener)(uint32_t member))
 {

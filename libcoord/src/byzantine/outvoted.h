@@ -7,13 +7,13 @@
 
 #include "libcoord/src/io/io.h"
 
-/* Takes over what the jury has found. */
+/* Records in the client the members that the jury has newly outvoted. */
 void outvoted_collect(struct coord_client *c, struct jury *jury);
-/* Clears the member's name if a new connection shows that it has another key. */
+/* Forgets that a member was outvoted, if a new connection shows that it has another key. */
 void outvoted_meet(struct coord_client *c, struct jury_speaker server);
 /* Appends the outvoted members, if there are any, to the detail of an error. */
 void outvoted_explain(const struct coord_client *c, char detail[DETAIL_BYTES]);
-/* Adds a warning of the kind "outvoted" for each of them. */
+/* Adds a warning of the kind "outvoted" for each outvoted member. */
 void outvoted_warn(const struct coord_client *c, coord_status *status);
 
 #endif

@@ -9,9 +9,10 @@
 
 #include "libcoord/base/bytes.h"
 
-/* NULL, or what is wrong with the file. */
+/* Returns a message that says what is wrong with the file, or NULL if it is valid. */
 const char *pins_error(struct slice file);
-/* `member` is from the certificate; 0 for a server of an ordinary cell, which no file admits. */
+/* Returns whether the file lists the certificate's key for `member`. `member` comes from the
+ * certificate. It is 0 for a server of an ordinary cell, which no file admits. */
 bool pins_admit(struct slice file, X509 *cert, uint32_t member);
 
 #endif

@@ -4,7 +4,7 @@
  *                            -> no new machine waits yet:  the list and a token
  *                            -> send ReplaceKey to all, pause, and ask again
  *
- * The request names the key set, so it ends at most one. */
+ * The request names the key set that it ends, so repeating it cannot end a second one. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +45,7 @@ static coord_error give_up(const struct call *c, coord_error e)
                 e == COORD_ERR_TIMEOUT ? r->why : "cancelled");
 }
 
-/* An attempt that the deadline cut short knows less than the one before it. */
+/* Pauses and starts over. The earlier reason is kept if the deadline has cut this attempt short. */
 static coord_error try_again(struct call *c, const char *why)
 {
     struct replacement *r = c->state;
@@ -131,7 +131,7 @@ static bool has_key(const struct replacement *r, const status *m)
                        slice_of(r->key, sizeof r->key));
 }
 
-/* A member is ready when it has the state of the cell's key set. */
+/* Builds the member list. A member counts as ready when it has the state of the cell's key set. */
 static coord_member_list *list_of(const struct replacement *r, const struct agreed_status *t)
 {
     Coord__V1__MemberInfo members[JURY_MEMBERS], *pointers[JURY_MEMBERS];
@@ -157,7 +157,8 @@ static coord_member_list *list_of(const struct replacement *r, const struct agre
     return list;
 }
 
-/* The token has the five addresses in the order of the ids, and no secret. */
+/* Ends the call with the member list and a join token. The token has the five addresses in the
+ * order of the ids, and no secret. */
 static coord_error invite(struct call *c, const struct agreed_status *t)
 {
     const struct replacement *r = c->state;
@@ -194,7 +195,8 @@ static coord_error conclude(struct call *c, const struct agreed_status *t)
     return COORD_OK;
 }
 
-/* True if three name an address that was not asked. */
+/* Adds the agreed address of each silent member to the addresses to ask. Returns whether any was
+ * new. */
 static bool ask_more(struct replacement *r, const struct agreed_status *t)
 {
     uint32_t before = r->asked.count;
@@ -253,7 +255,7 @@ static coord_error ask_status(struct call *c, coord_error e)
 coord_error byzantine_replace(struct call *c, uint32_t id, const uint8_t *key, const char *address)
 {
     struct address_list endpoints;
-    void *inquiry = c->state; /* holds the arguments */
+    void *inquiry = c->state; /* the arguments point into it */
     if (id < 1 || id > JURY_MEMBERS)
         return fail(COORD_ERR_NO_NODE, "a Byzantine cell has the members 1 to 5");
     c->state = NULL;

@@ -7,7 +7,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/byzantine/jury/agreed_status.h"
 
-/* Between two refreshes. A slow cell makes all clients ask, and that must not slow it further. */
+/* The pause between two refreshes. A slow cell makes all clients ask, and that must not slow it
+ * further. */
 enum { REFRESH_PAUSE_MS = 250, REFRESH_PAUSE_TRIPS = 8, TRIP_MS_MAX = 1000 };
 
 struct status_poll {
@@ -16,13 +17,14 @@ struct status_poll {
     struct unary_reply replies[CLIENT_SESSION_ADDRESSES_MAX];
     Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     struct agreed_status agreed;
-    uint32_t given_members; /* a bit for each that answered at a given endpoint */
+    uint32_t given_members; /* a bit for each member that answered at a given endpoint */
     status_poll_done *done; /* NULL for a refresh */
     void *context;
     int64_t asked_ns, agreed_ns; /* the latter is NEVER_NS until three agree */
 };
 
-/* A refresh waits for all, to see which members the given endpoints lead to. */
+/* Takes one reply, and returns whether the poll can end. A refresh waits for all replies, to see
+ * which members the given endpoints lead to. */
 static bool hear(void *context, size_t i)
 {
     struct status_poll *r = context;
@@ -35,7 +37,7 @@ static bool hear(void *context, size_t i)
     return r->done != NULL && agreed_cell(&r->agreed) != NULL;
 }
 
-/* Returns the causes of the reasons that it names. */
+/* Writes why the poll has failed. Returns the CAUSE_ bits of the reasons in that text. */
 static unsigned explain(const struct status_poll *r, char why[DETAIL_BYTES])
 {
     uint32_t count = agreed_status_count(&r->agreed);

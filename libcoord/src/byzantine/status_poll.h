@@ -1,22 +1,23 @@
 /* status_poll.h - asks all endpoints of a Byzantine cell for their status at once.
  *
  * The client takes the cell's id, name, epoch and addresses only from three equal answers. An
- * address is merely where to look: the certificate says who is there. */
+ * address does not identify a member; only the certificate does. */
 #ifndef LIBCOORD_STATUS_POLL_H
 #define LIBCOORD_STATUS_POLL_H
 
 #include "libcoord/src/inner.h"
 
-/* `cell` is NULL, and `why` says so, unless three members agree on id, name and epoch. Its other
- * fields may be lies. Both are borrowed. Called like unary_done. */
+/* Receives the result of a poll, and is called like unary_done. Unless three members agree on the
+ * cell's id, name and epoch, `cell` is NULL and `why` gives the reason. The other fields of `cell`
+ * may be lies. Both are borrowed. */
 typedef void status_poll_done(void *context, const Coord__V1__MemberStatus *cell, const char *why,
                               unsigned cause);
-/* For discovery. It ends with the third equal answer. */
+/* Starts a poll for discovery, which ends with the third equal answer. */
 void status_poll_begin(struct coord_client *c, int64_t timeout_ms, status_poll_done *done,
                        void *context);
 
 /* Learns, in the background, the addresses of members that are at no given endpoint. It does
- * nothing if it ran a moment ago. Also under session.mutex. */
+ * nothing if it ran a moment ago. It may be called under session.mutex. */
 void status_poll_refresh(struct coord_client *c);
 
 #endif

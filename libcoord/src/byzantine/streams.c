@@ -1,7 +1,8 @@
 /* streams.c - a session's transport to a Byzantine cell. The jury makes one link of its streams.
  *
- * A link has a stream to each endpoint of the client. Who speaks on it shows in the certificate.
- * Beats go to the same addresses, also where the stream has broken, and between two links. */
+ * A link has a stream to each endpoint of the client. The server's certificate says which member
+ * speaks on a stream. Beats go to the same addresses, also where the stream has broken, and between
+ * two links. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,7 +13,7 @@
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
 
-/* A server that leaves so much unread loses its stream. */
+/* A stream is closed if its server leaves this many bytes unread. */
 enum { UNSENT_BYTES_MAX = JURY_HELD_BYTES_MAX };
 _Static_assert((int)CLIENT_SESSION_ADDRESSES_MAX <= (int)JURY_STREAMS_MAX, "one for each endpoint");
 
@@ -27,9 +28,10 @@ struct member_streams {
     struct jury *jury;             /* owned */
     enum { LINK_IDLE, LINK_WAITS_FOR_TURN, LINK_DIALLED, LINK_BEGINS, LINK_STANDS } state;
     struct seat seats[CLIENT_SESSION_ADDRESSES_MAX];
-    uint32_t seats_count, dialled_count; /* the latter stays after the link, with each `conn` */
-    const struct conn *failed;           /* whose stream of this link ended last, or NULL */
-    unsigned ended_beats_counts[JURY_MEMBERS]; /* the client's, as far as the jury knows them */
+    /* The dialled seats keep their `conn` after the link ends. */
+    uint32_t seats_count, dialled_count;
+    const struct conn *failed; /* the connection whose stream ended last in this link, or NULL */
+    unsigned ended_beats_counts[JURY_MEMBERS]; /* the client's counts, as last passed to the jury */
 };
 
 static void locate(struct coord_session *s)
@@ -41,7 +43,7 @@ static void locate(struct coord_session *s)
     s->streams->session = s;
     s->streams->jury = jury_new(config.round_trip_ms);
     client_session_locate(s->pure, &config);
-    witness_dismiss(s->witness); /* such a cell takes no report of a death */
+    witness_dismiss(s->witness); /* a Byzantine cell accepts no death reports */
 }
 
 static void release(struct coord_session *s)
@@ -158,8 +160,9 @@ static void send_all(struct member_streams *p)
     }
 }
 
-/* A connection that was silent since `silent_since_ns` is replaced; 0: none is. Only Beats and the
- * status poll show that: all else waits for the log, and handshakes would slow that further. */
+/* Ends the link. If `silent_since_ns` is not 0, each connection that has been silent since then is
+ * replaced. Only Beats and the status poll can show such silence: all other requests wait for the
+ * log, and new handshakes would slow a slow cell further. */
 static void hang_up(struct member_streams *p, int64_t silent_since_ns)
 {
     send_all(p);
@@ -291,7 +294,7 @@ static coord_error submit(struct call *c, struct client_event *event)
 
 static void follow(struct coord_session *s)
 {
-    (void)s; /* it has a stream to each member, whoever leads */
+    (void)s; /* the session has a stream to each member, whoever leads */
 }
 
 const struct session_transport byzantine_transport = {

@@ -112,7 +112,8 @@ bool agreed_liar(const struct agreed_status *t, uint32_t member)
     return backed(t, accuses, member) != NULL;
 }
 
-/* A server says who is alive, itself included, only while it has a state to serve. */
+/* Returns whether the server with status `m` sees `member` as alive. A server reports anybody as
+ * alive, itself included, only while it has a state to serve. */
 static bool is_alive_for(const status *m, uint32_t member)
 {
     const Coord__V1__MemberInfo *entry = entry_in(m, member);
@@ -125,7 +126,8 @@ static bool misses(const status *one, const status *other, uint32_t member)
     return is_alive_for(other, other->id) && !is_alive_for(other, member);
 }
 
-/* Every later key set follows from the log. */
+/* Returns whether two members began from different geneses. Only the first key set is compared,
+ * because every later one follows from the log. */
 static bool started_otherwise(const status *one, const status *other, uint32_t member)
 {
     const Coord__V1__ByzantineStatus *a = one->byzantine, *b = other->byzantine;

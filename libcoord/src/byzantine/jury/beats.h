@@ -11,14 +11,15 @@ enum {
     BEAT_STATUSES = 4,
 };
 
-/* It begins zeroed. */
+/* The Beats that a session has sent, and the members' answers. It begins zeroed. */
 struct beats {
     uint64_t sent[BEATS_REMEMBERED], sent_count;  /* a ring of stamps */
     uint64_t stamps[BEAT_STATUSES][JURY_MEMBERS]; /* of the latest Beat with that answer */
 };
 
 void beats_note_sent(struct beats *b, uint64_t stamp);
-/* Returns the stamp that four members have newly reached with this status, or 0. */
+/* Records a member's answer to a Beat. Returns the stamp that four members have newly reached with
+ * this status, or 0. */
 uint64_t beats_count(struct beats *b, uint32_t member, enum err status, uint64_t stamp);
 /* Drops all answers of the member. */
 void beats_forget(struct beats *b, uint32_t member);

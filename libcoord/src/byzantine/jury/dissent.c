@@ -3,7 +3,9 @@
 
 #include "libcoord/base/hash.h"
 
-/* The log can hold an Open or Attach twice. A server that has missed the first one, for example by
+/* Returns whether two members' statements answer the same question.
+ *
+ * The log can hold an Open or Attach twice. A server that has missed the first one, for example by
  * a restart, truthfully reports the link that began in the other slot. */
 static bool is_same_question(const struct testimony *a, const struct testimony *b, size_t at)
 {

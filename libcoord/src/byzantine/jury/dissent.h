@@ -13,7 +13,7 @@
 
 enum {
     DISSENT_QUORUM = 3,
-    DISSENT_WINDOW = 8, /* a member that is further ahead or behind is not judged meanwhile */
+    DISSENT_WINDOW = 8, /* in reports; a member further ahead or behind is not judged */
 };
 
 /* The latest reports of one member. It begins zeroed. */
@@ -22,7 +22,7 @@ struct testimony {
     uint64_t link, slot; /* of its first report */
     struct statement {
         uint64_t number; /* the report's position from 1, or the id of the direct read; 0: none */
-        uint64_t slot;   /* that a direct answer was read at */
+        uint64_t slot;   /* the slot at which a direct answer was read */
         uint64_t checksum;
     } statements[2 * DISSENT_WINDOW]; /* a ring of reports, and a ring of direct answers */
 };

@@ -89,7 +89,8 @@ uint64_t fields_stamp(struct slice request)
     return 0;
 }
 
-/* The core puts the kind of a Request first. */
+/* Returns whether an encoded Request is a read. The session core writes the field with the kind
+ * first. */
 static bool is_read(struct slice request)
 {
     struct reader r = reader_of(request);

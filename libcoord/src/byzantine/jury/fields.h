@@ -7,7 +7,8 @@
 
 #include "libcoord/base/bytes.h"
 
-/* Takes the next Report from a SessionReply. False at its end, or with r->failed. */
+/* Takes the next Report from a SessionReply. Returns false at the end, or with r->failed set if the
+ * bytes are malformed. */
 bool fields_next_report(struct reader *r, struct slice *ret);
 
 /* A coord.v1.Report. */
@@ -16,10 +17,11 @@ struct jury_report {
     struct slice reply; /* borrowed from the bytes */
     bool last;
 };
-/* False if the bytes are malformed. */
+/* Reads the fields of a Report. Returns false if the bytes are malformed. */
 bool fields_of_report(struct slice bytes, struct jury_report *ret);
 
-/* What a SessionRequest asks of a Byzantine cell. */
+/* The kind of service that a SessionRequest needs from a Byzantine cell: none, direct reads, or a
+ * place in the log. */
 enum jury_demand { JURY_NOTHING, JURY_READS, JURY_ORDER };
 enum jury_demand fields_demand(struct slice request);
 

@@ -1,8 +1,8 @@
 /* jury.c - see jury.h.
  *
  * Invariants: a member speaks through one stream of a link. The first entry of each member's queue
- * is its report number `handed`. No request leaves while a direct read is under way. All that
- * counts for a member was said with the key that spoke for it last. */
+ * is its report number `handed`. No request leaves while a direct read is under way. Everything
+ * that counts for a member was received under that member's latest key. */
 #include "libcoord/src/byzantine/jury/jury.h"
 
 #include <stdlib.h>
@@ -18,15 +18,15 @@
 
 enum {
     STALL_ROUND_TRIPS = 4,
-    STALL_BYTES = 1024 * 1024, /* of unconfirmed messages, for which the timeout is given again */
+    STALL_BYTES = 1024 * 1024, /* each such amount of unconfirmed bytes adds one timeout */
 };
 
-/* What one member has said on the link. */
+/* The messages that one member has sent on the link. */
 struct voice {
     uint32_t stream_bit; /* 0 until it speaks */
-    uint64_t received;   /* reports */
-    struct fifo reports; /* those that are not handed over yet */
-    struct fifo answer;  /* to the direct read: one entry at most */
+    uint64_t received;   /* the number of its reports so far */
+    struct fifo reports; /* its reports that the core has not got yet */
+    struct fifo answer;  /* its answer to the direct read: one entry at most */
 };
 
 struct jury_link {
@@ -37,11 +37,11 @@ struct jury_link {
     struct voice voices[JURY_MEMBERS];
     struct testimony testimonies[JURY_MEMBERS];
     uint64_t handed, session, name;       /* the last two are from the first report */
-    uint64_t sent, confirmed;             /* counts of messages, with the first */
+    uint64_t sent, confirmed;             /* counts of messages, including the link's first */
     size_t lengths[JURY_UNCONFIRMED_MAX]; /* of the last messages, by number */
     struct fifo waiting;                  /* the core's requests */
     struct buffer request;   /* direct reads, until they are answered or go to the log */
-    uint64_t direct;         /* their id while they bypass it; else 0 */
+    uint64_t direct;         /* the id of those reads while they bypass the log; else 0 */
     int64_t waits_since_ns;  /* NEVER_NS: nothing is awaited */
     bool lags;               /* two members have answered since then, and the fourth has not */
     int64_t broken_since_ns; /* when a stream that had spoken ended; or NEVER_NS */
@@ -53,7 +53,7 @@ struct jury {
     uint32_t stall_ms, round_trip_ms;
     int64_t calm_since_ns;
     struct beats beats;
-    uint64_t keys[JURY_MEMBERS];   /* that spoke last */
+    uint64_t keys[JURY_MEMBERS];   /* each member's latest key */
     uint32_t outvoted;             /* a bit for each member that jury_outvoted has yet to return */
     struct buffer agreed, message; /* the last results */
 };
@@ -138,7 +138,7 @@ static uint32_t connected_members(const struct jury_link *l)
     return members;
 }
 
-/* False if the member holds too much. */
+/* Queues a member's report. Returns false if its queues would exceed JURY_HELD_BYTES_MAX. */
 static bool hear_report(struct jury_link *l, struct voice *v, struct slice bytes, uint64_t direct)
 {
     if (fifo_bytes(&v->reports) + fifo_bytes(&v->answer) + bytes.length > JURY_HELD_BYTES_MAX)
@@ -216,9 +216,9 @@ void jury_lose_beats(struct jury *j, uint32_t member)
 
 /* ---- judging ---- */
 
-/* Of the members' first reports, or of their answers to the direct read. */
+/* A tally of the members' oldest queued reports, or of their answers to the direct read. */
 struct count {
-    uint32_t given, equal; /* `equal` is the size of the largest group, whose bytes follow */
+    uint32_t given, equal; /* `equal` is the size of the largest group; `bytes` is its answer */
     struct slice bytes;
 };
 
@@ -243,7 +243,7 @@ static struct count count_voices(const struct jury_link *l, bool answers)
     return c;
 }
 
-/* The streams that may still bring the next report. */
+/* Returns the number of streams that may still bring the next report. */
 static uint32_t count_undecided(const struct jury_link *l)
 {
     uint32_t streams = l->open, count = 0;
@@ -272,7 +272,7 @@ static struct jury_report keep_agreed(struct jury *j, struct slice bytes)
     return report;
 }
 
-/* Reads that are still in l->request then go through the log. */
+/* Ends the direct read. Reads that are still in l->request then go through the log. */
 static void end_direct(struct jury_link *l)
 {
     l->direct = 0;
@@ -282,7 +282,8 @@ static void end_direct(struct jury_link *l)
             fifo_pop(&v->answer);
 }
 
-/* The first four answers decide: the fifth member may be a silent liar. */
+/* Returns the reply to the direct read if four members agree on it, else an empty slice. The first
+ * four answers decide, because the fifth member may be a silent liar. */
 static struct slice judge_direct(struct jury *j)
 {
     struct jury_link *l = &j->link;
@@ -310,13 +311,14 @@ static struct slice hand_over(struct jury *j, struct slice bytes)
         l->name = report.link;
     }
     l->confirmed = report.number < l->sent ? report.number + 1 : l->sent;
-    end_direct(l); /* its answer might be older than this report's events */
+    end_direct(l); /* a direct answer might be older than this report's events */
     if (report.last)
         l->over = "the cell ended the link";
     return report.reply;
 }
 
-/* One member that is ahead proves nothing: it may have invented its report. */
+/* Starts the stall timer if the link waits for something. It takes two members that are ahead to
+ * show a lag, because a single one may have invented its report. */
 static void note_waiting(struct jury_link *l, uint32_t ahead_count, int64_t now_ns)
 {
     if (l->waits_since_ns == NEVER_NS)
@@ -329,7 +331,7 @@ static void note_waiting(struct jury_link *l, uint32_t ahead_count, int64_t now_
         l->waits_since_ns = ns_min(l->waits_since_ns, now_ns);
 }
 
-/* The next reply that four members agree on; empty if there is none. */
+/* Returns the next reply that four members agree on, or an empty slice. */
 static struct slice next_agreed_reply(struct jury *j, int64_t now_ns)
 {
     struct jury_link *l = &j->link;
@@ -380,14 +382,16 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
 
 /* ---- stalls ---- */
 
-/* The link lost a member some time before it began to wait. That member has probably restarted, and
- * would serve a new link. What is sent again on a new link gets the full timeout. */
+/* Returns whether the link lost a member some time before it began to wait. That member has
+ * probably restarted, and would serve a new link. Requests that are sent again on a new link get
+ * the full timeout. */
 static bool is_worn(const struct jury_link *l)
 {
     return l->broken_since_ns <= l->waits_since_ns - ms_to_ns(JURY_STALL_MS);
 }
 
-/* A new link would send these bytes again, behind the old ones. */
+/* Returns how many stall timeouts the link may wait: more if many bytes are unconfirmed. A new link
+ * would only send those bytes again, after the old ones. */
 static int64_t timeouts_count(const struct jury_link *l)
 {
     size_t bytes = 0;
@@ -401,15 +405,16 @@ int64_t jury_wake_at(const struct jury *j)
     if (j->link.waits_since_ns == NEVER_NS || j->link.over != NULL)
         return NEVER_NS;
     int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms * timeouts_count(&j->link);
-    /* All wait for the log, and a new link would add to it. Beats find a dead connection. */
+    /* No member is ahead, so all wait for the log, and a new link would add to the load. Beats
+     * detect a dead connection. */
     if (!j->link.lags)
         stall_ms = ns_max(stall_ms, JURY_STALL_MS_MAX);
     return j->link.waits_since_ns +
            ms_to_ns(stall_ms + STALL_ROUND_TRIPS * (int64_t)j->round_trip_ms);
 }
 
-/* The timeout outlives the link. Else a liar could make each link depend on a slow member for
- * longer than the timeout. */
+/* The doubled timeout is kept for the next link. Otherwise a liar could make each link depend on a
+ * slow member for longer than the timeout. */
 void jury_time(struct jury *j, int64_t now_ns)
 {
     if (jury_wake_at(j) <= now_ns) {
@@ -432,7 +437,7 @@ void jury_request(struct jury *j, struct slice bytes)
         fifo_push(&j->link.waiting, bytes);
 }
 
-/* Concatenation merges SessionRequests. */
+/* Appends waiting requests to `b`. Concatenated SessionRequests parse as one merged message. */
 static void join_waiting(struct jury_link *l, struct buffer *b)
 {
     do {

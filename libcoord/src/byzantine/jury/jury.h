@@ -25,13 +25,13 @@ enum {
     JURY_QUORUM = 4,
     JURY_TAG_BYTES = 16,
     JURY_STREAMS_MAX = 32,                   /* several addresses may lead to one member */
-    JURY_HELD_BYTES_MAX = 16 * 1024 * 1024,  /* of one member; beyond, its stream is dropped */
+    JURY_HELD_BYTES_MAX = 16 * 1024 * 1024,  /* per member; beyond that its stream is dropped */
     JURY_CALL_BYTES_MAX = 1900 * 1024 - 128, /* the caller refuses a larger call */
-    JURY_JOINED_BYTES_MAX = 1024 * 1024,     /* requests that wait are joined up to this */
+    JURY_JOINED_BYTES_MAX = 1024 * 1024,     /* waiting requests are joined up to this size */
     JURY_UNCONFIRMED_MAX = 4,                /* messages; later requests wait */
     JURY_STALL_MS = 1000,
     JURY_STALL_MS_MAX = 8000,
-    JURY_CALM_MS = 60000, /* without a stall, after which the timeout halves */
+    JURY_CALM_MS = 60000, /* the stall timeout halves after this long without a stall */
 };
 
 /* Who speaks on a connection, according to the server's certificate. */
@@ -46,23 +46,24 @@ void jury_free(struct jury *j);
 
 /* Ends the present link and begins one with the streams 0 to streams_count - 1. `tag` is random. */
 void jury_open(struct jury *j, const uint8_t tag[JURY_TAG_BYTES], uint32_t streams_count);
-/* Send what jury_outgoing has first: it may be the end of the session. */
+/* Ends the link. First send what jury_outgoing returns, because that may be the request that closes
+ * the session. */
 void jury_close(struct jury *j);
-/* A SessionRequest of the core. */
+/* Takes a SessionRequest from the core. */
 void jury_request(struct jury *j, struct slice bytes);
-/* A message on a stream of the present link. */
+/* Takes a message that has arrived on a stream of the present link. */
 void jury_hear(struct jury *j, uint32_t stream, struct jury_speaker from, struct slice bytes);
-/* That stream has ended. It is not opened again within the link. */
+/* Notes that a stream has ended. It is not opened again within the link. */
 void jury_lose(struct jury *j, uint32_t stream);
 /* Takes the next member that has contradicted the others since the last call, if there is one. */
 bool jury_outvoted(struct jury *j, struct jury_speaker *ret);
 
 /* Notes a KeepAliveRequest of the core. Only the answers to such Beats count. */
 void jury_send_beat(struct jury *j, struct slice bytes);
-/* A BeatAnswer for this session, on any stream. If it returns a stamp other than 0, the core gets a
- * KEEPALIVE event with that stamp and the same status. */
+/* Takes a BeatAnswer for this session, from any stream. If the result is not 0, the caller gives
+ * the core a KEEPALIVE event with that stamp and the same status. */
 uint64_t jury_beat(struct jury *j, struct jury_speaker from, enum err status, uint64_t stamp);
-/* A stream that brought this member's BeatAnswers has ended, so they no longer count. A client that
+/* Discards a member's BeatAnswers, because a stream that brought them has ended. A client that
  * cannot reach a replaced member's new machine gets no other sign of the replacement. */
 void jury_lose_beats(struct jury *j, uint32_t member);
 
@@ -77,15 +78,16 @@ struct jury_result {
     const char *why; /* a constant */
 };
 bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret);
-/* A SessionRequest for all streams, borrowed until the next jury_outgoing. */
+/* Takes the next SessionRequest to send on all streams, if there is one. It is borrowed until the
+ * next jury_outgoing. */
 bool jury_outgoing(struct jury *j, int64_t now_ns, struct slice *ret);
 
-/* When jury_time is due; or NEVER_NS. */
+/* Returns the time at which jury_time is due, or NEVER_NS. */
 int64_t jury_wake_at(const struct jury *j);
-/* Judges whether the link has stalled. What has arrived must have been heard before. */
+/* Judges whether the link has stalled. First pass all messages that have arrived to jury_hear. */
 void jury_time(struct jury *j, int64_t now_ns);
 
-/* The highest value that `count` members have reached. */
+/* Returns the highest value that at least `count` members have reached. */
 uint64_t jury_reached(const uint64_t values[JURY_MEMBERS], int count);
 
 #endif

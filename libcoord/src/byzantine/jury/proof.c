@@ -64,7 +64,7 @@ static void begin_text(struct reading *r, uint8_t tag, const struct proof_statem
     buffer_put_u8(&r->text, s->opening);
 }
 
-/* `end` is only of a CHANGE. */
+/* Fills in a statement's signature and its signed text. `end` is NULL except for a CHANGE. */
 static bool finish(struct reading *r, struct proof_statement *s, const uint8_t *end,
                    ProtobufCBinaryData signature)
 {

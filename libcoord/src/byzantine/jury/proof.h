@@ -27,17 +27,18 @@ struct proof_statement {
     uint8_t signature[PROOF_SIGNATURE_BYTES_MAX]; /* DER */
 };
 
-/* Two statements that no honest member signs both; or the proposal of a block that is said to be
- * invalid, which only servers can judge. */
+/* A proof is either two statements of which an honest member signs at most one, or the proposal of
+ * a block that is said to be invalid. Only servers can judge the latter. */
 struct proof {
     uint32_t count;
     struct proof_statement statements[2];
 };
 
-/* False unless the bytes are such a proof against `member`, from 1. Uses only crypto->hash. */
+/* Parses a proof against `member`, which counts from 1. Returns false if the bytes are no such
+ * proof. Uses only crypto->hash. */
 bool proof_read(struct slice bytes, uint32_t member, const uint8_t genesis[PROOF_HASH_BYTES],
                 const struct lthash_crypto *crypto, struct proof *ret);
-/* The SubjectPublicKeyInfo of an uncompressed P-256 point. */
+/* Writes the SubjectPublicKeyInfo of an uncompressed P-256 point. */
 void proof_key(const uint8_t point[PROOF_POINT_BYTES], uint8_t ret[PROOF_KEY_BYTES]);
 
 #endif
