@@ -32,7 +32,8 @@ void job_pin(const struct job *job, struct pid_set *pins)
         pid_set_add(pins, session);
 }
 
-/* A daemon could get the number of a session that has ended. */
+/* Removes the sessions that have ended from `pins`, because a daemon could get one of their
+ * numbers. */
 static void unpin_ended(const struct job *job, struct pid_set *pins)
 {
     pid_t session;
@@ -77,7 +78,9 @@ static bool belongs(const struct process *p, const struct process *parent, const
     return !job->has_exited || parent->session != job->session || p->is_guardian || p->is_nested;
 }
 
-/* True if it added any. An orphan may be listed before the process that attaches its session. */
+/* Makes one pass that marks processes as part of the job, and returns whether it marked any.
+ * Several passes are needed, because an orphan may be listed before the process that attaches its
+ * session. */
 static bool add_to_job(const struct process_list *list, struct job *job)
 {
     struct process *p;
@@ -91,8 +94,9 @@ static bool add_to_job(const struct process_list *list, struct job *job)
     return added;
 }
 
-/* A process that forks and exits during the search hides its child, but stays as our zombie. So a
- * dead child counts until it is reaped, and its group is still signalled. */
+/* Returns whether the job counts as alive because of this process. A process that forks and exits
+ * during the search hides its child, but stays as our zombie. So a dead child counts until it is
+ * reaped, and its group is still signalled. */
 static bool is_awaited(const struct process *p)
 {
     if (p->is_guardian || p->is_dead)
@@ -125,7 +129,8 @@ bool descendant_is_signalled(const struct process *p)
     return p->is_in_job && !p->is_guardian && !p->is_nested;
 }
 
-/* Only a signal to a group also reaches a child that is being forked. */
+/* SIGKILL also goes to the groups, because only a signal to a group reaches a child that is being
+ * forked. */
 pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped)
 {
     const struct process *p;

@@ -16,13 +16,13 @@
 
 struct job {
     pid_t session;           /* of the command */
-    pid_t spared_group;      /* is left out with its descendants; -1: none */
+    pid_t spared_group;      /* this group and its descendants are left out; -1: none */
     struct pid_set sessions; /* of the job, at the last search */
     struct pid_set pinned;   /* sessions that no longer need a parent in the job */
-    struct pid_set hung_up;  /* the same, but the owner may release them */
-    struct pid_set daemons;  /* their sessions; the owner of the job maintains them */
+    struct pid_set hung_up;  /* like `pinned`, but the job's owner may release them */
+    struct pid_set daemons;  /* the daemons' sessions, maintained by the job's owner */
     bool is_closed;
-    bool has_exited; /* the command, by itself */
+    bool has_exited; /* the command has exited by itself */
 };
 void job_release(struct job *job);
 /* Adds the sessions of the last search to `pins`, before a signal that may end their parents. */
@@ -30,25 +30,27 @@ void job_pin(const struct job *job, struct pid_set *pins);
 
 struct descendants {
     struct process_list processes; /* parents first */
-    bool are_dead;                 /* those of the job; false while that is uncertain */
+    bool are_dead;                 /* the job's processes are dead; false while that is uncertain */
 };
 
-/* For a subreaper that reaps its children between calls. The search stops at `until_ns` of
- * CLOCK_BOOTTIME. process_list_release follows. */
+/* Lists the descendants of this process, which must be a subreaper that reaps its children between
+ * calls. The search stops at `until_ns` of CLOCK_BOOTTIME. The caller calls process_list_release
+ * afterwards. */
 void descendants_find(struct descendants *d, int64_t until_ns);
-/* Decides which of them belong to the job. The functions below need that. With `is_ending`,
- * stopped nested guardians are continued. */
+/* Decides which descendants belong to the job. Call this before the functions below. With
+ * `is_ending`, it also continues stopped nested guardians. */
 void descendants_sort(struct descendants *d, struct job *job, bool is_ending);
 /* Whether descendants_signal reaches the process. */
 bool descendant_is_signalled(const struct process *p);
 /* Signals the job, except nested guardians, their jobs, and the process and the group `skipped`
  * (-1: none). Returns a living process that we may not signal, or 0. */
 pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped);
-/* Whether its whole group may be killed. On a terminal it could have joined a stranger's. */
+/* Returns whether the process's whole group may be killed. On a terminal, the process could have
+ * joined an unrelated group. */
 bool descendant_owns_group(const struct process *p);
 
-/* For any process: kills what is left of the session that a dead guardian led, if it led one.
- * True if nothing of it was alive. */
+/* Kills what is left of the session that a dead guardian led, if it led one. Returns true if
+ * nothing of it was alive. The caller need not be a subreaper. */
 bool descendants_kill_session(pid_t guardian);
 
 #endif

@@ -17,7 +17,7 @@ static bool is_gone(pid_t group)
     return kill(-group, 0) != 0 && errno == ESRCH;
 }
 
-/* The command has its own limit already. */
+/* Raising the limit does not affect the command, which has already inherited its own. */
 bool descriptors_spare_above(int descriptor)
 {
     struct rlimit files;
@@ -83,7 +83,7 @@ bool group_is_dead(pid_t group)
     struct process_list list;
     process_list_init(&list);
     process_list_add_matching(&list, getpgid, group);
-    bool shows_all = access("/proc/1/stat", R_OK) == 0; /* it may hide other users' processes */
+    bool shows_all = access("/proc/1/stat", R_OK) == 0; /* /proc may hide other users' processes */
     bool is_dead = shows_all && process_list_at(&list, 0) != NULL;
     for (size_t i = 0; is_dead && process_list_at(&list, i) != NULL; i++)
         is_dead = process_list_at(&list, i)->is_dead;

@@ -1,15 +1,15 @@
-/* group.h - a process group that was told to end: is any of it alive?
+/* group.h - finds out whether a process group is dead, and ties groups to the life of this process.
  *
- * A dead process stays in its group until its parent has asked how it ended. A parent that
- * left the group may never do so, and then no signal tells the dead from the living. */
+ * A dead process stays in its group until its parent has reaped it. A parent that has left the
+ * group may never do so, and then kill(2) cannot tell the dead from the living. */
 #ifndef LIBCOORD_GUARD_GROUP_H
 #define LIBCOORD_GUARD_GROUP_H
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* False also while it cannot be known. To be asked once the group was sent SIGKILL: from then
- * on nobody in it starts anybody. */
+/* Returns whether all processes of the group are dead, and false while that is uncertain. Call this
+ * only after the group was sent SIGKILL, so that none of them can fork any more. */
 bool group_is_dead(pid_t group);
 
 enum { GROUP_TIES_MAX = 1024 }; /* a further group is not tied until one of these has ended */
@@ -25,10 +25,11 @@ struct group_ties {
  * False if the system refuses. */
 bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number);
 enum { GROUP_ALL = -1 };
-/* Undoes that, if the group is tied. */
+/* Undoes group_tie_to_us, if the group is tied. */
 void group_untie(struct group_ties *ties, pid_t group);
 
-/* Whether enough descriptors for a search are left above this one. Raises the limit for that. */
+/* Returns whether enough descriptors for a search of /proc are left above `descriptor`. Raises
+ * RLIMIT_NOFILE if necessary. */
 bool descriptors_spare_above(int descriptor);
 
 #endif

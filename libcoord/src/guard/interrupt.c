@@ -67,7 +67,7 @@ bool interrupt_watch_is_due(const struct interrupt_watch *w)
     return is_pending;
 }
 
-/* A new child has no pending signal. */
+/* A pending signal cannot be cleared from outside, so a new child replaces the old one. */
 bool interrupt_watch_take(struct interrupt_watch *w)
 {
     struct interrupt_watch old = *w;

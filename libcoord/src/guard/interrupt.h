@@ -15,12 +15,13 @@ struct interrupt_watch {
     int life; /* the child exits when this pipe is closed */
 };
 
-/* Watches nothing if the child cannot be started or /proc belongs to another PID namespace. */
+/* Starts to watch `group`. Nothing is watched if the child cannot be started or /proc belongs to
+ * another PID namespace. */
 void interrupt_watch_start(struct interrupt_watch *w, pid_t group);
-/* Whether the group has got SIGINT since the last take. */
+/* Both return whether the group has got SIGINT since the last interrupt_watch_take. */
 bool interrupt_watch_is_due(const struct interrupt_watch *w);
 bool interrupt_watch_take(struct interrupt_watch *w);
-/* The caller reaps the child. */
+/* Makes the child exit. The caller reaps it. */
 void interrupt_watch_stop(struct interrupt_watch *w);
 
 #endif

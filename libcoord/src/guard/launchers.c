@@ -28,7 +28,8 @@ struct exit_info {
 #define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
 enum { EXIT_INFO_STATUS = 1 << 3 };
 
-/* Scripts exit with 128 + N for many other reasons: 141 under pipefail, 129 from git. */
+/* Returns whether an exit code of 128 + `number` reports a crash. Scripts exit with 128 + N for
+ * many other reasons: 141 under pipefail, 129 from git. */
 static bool is_crash(int number)
 {
     static const int crashes[] = {SIGILL,  SIGTRAP, SIGABRT, SIGBUS,  SIGFPE,
@@ -56,7 +57,8 @@ static bool has_ended(const struct launcher *l)
     return l->pidfd >= 0 ? poll(&end, 1, 0) == 1 : !exists(l->pid);
 }
 
-/* A launcher that dies of SIGPIPE has only lost its reader, as in `pg_ctl start | head -1`. */
+/* Returns whether a signal has ended the launcher. SIGPIPE does not count: such a launcher has only
+ * lost its reader, as in `pg_ctl start | head -1`. */
 static bool was_killed(const struct launchers *all, const struct launcher *l)
 {
     if (l->pid == all->command)
@@ -76,7 +78,7 @@ static void forget(struct launchers *all, struct launcher *l)
     *l = all->list[--all->count];
 }
 
-/* Their numbers will be used again. */
+/* Forgets the launcher's children that have ended, because their pids will be used again. */
 static void drop_ended_children(struct launcher *l)
 {
     pid_t child;
@@ -88,7 +90,8 @@ static void drop_ended_children(struct launcher *l)
     }
 }
 
-/* A worker that was forked after the last search is known only by the name that it inherited. */
+/* Returns whether an orphan looks like a child that the launcher forked after the last search. Such
+ * a child is recognized only by the name that it inherited. */
 static bool is_unseen_child(const struct process *p, const struct launcher *l,
                             const struct job *job)
 {
@@ -146,7 +149,8 @@ static struct launcher *add(struct launchers *all, pid_t pid)
     if (all->count == LAUNCHERS_MAX)
         return NULL;
     int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    /* It has ended since the search listed it. An earlier entry still knows how. */
+    /* The launcher has ended since the search listed it. An earlier entry's pidfd still tells
+     * how. */
     for (size_t i = 0; pidfd < 0 && errno == ESRCH && i < all->count; i++)
         if (all->list[i].pid == pid)
             return &all->list[i];

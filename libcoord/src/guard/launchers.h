@@ -1,4 +1,5 @@
-/* launchers.h - tells the orphans of a signal from daemons (decision 67).
+/* launchers.h - distinguishes daemons from processes whose parent a signal has killed (decision
+ * 67).
  *
  * A launcher is a process of the job that has a child outside the command's session. If it ends by
  * a signal, or reports a crash with the exit code 128 + N, its children stay in the job.
@@ -10,7 +11,7 @@
 
 #include "libcoord/src/guard/descendants.h"
 
-enum { LAUNCHERS_MAX = 1024 }; /* the orphans of a further one count as daemons */
+enum { LAUNCHERS_MAX = 1024 }; /* the orphans of further launchers count as daemons */
 
 struct launchers {
     struct launcher {
@@ -22,15 +23,16 @@ struct launchers {
     } list[LAUNCHERS_MAX];
     size_t count;
     pid_t command;
-    int command_signal; /* that has killed the command; 0: none. The owner sets it. */
+    int command_signal; /* the signal that killed the command, or 0; set by the owner */
 };
 
-/* The signal that ended a process, or the crash that its exit code reports; 0 if it ended by
- * itself. `status` is that of wait(2). */
+/* Returns the signal that ended a process, or the crash that its exit code reports; 0 if it ended
+ * by itself. `status` is that of wait(2). */
 int signal_of_status(int status);
 /* Before descendants_sort: pins the sessions of the processes that a signal has orphaned. */
 void launchers_pin_orphans(struct launchers *all, const struct process_list *list, struct job *job);
-/* After this, a signal to a launcher that runs now pins nothing. */
+/* Forgets the launchers that are still running, so that a later signal to one of them pins
+ * nothing. */
 void launchers_forget_running(struct launchers *all);
 /* After descendants_sort: notes the launchers of the job, and forgets those that have left it. */
 void launchers_note(struct launchers *all, const struct process_list *list, const struct job *job);

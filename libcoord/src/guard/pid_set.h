@@ -11,13 +11,13 @@ struct pid_set {
     struct buffer sorted; /* of pid_t */
 };
 
-/* In rising order; 0 beyond the end. */
+/* Returns the id at `index`, in rising order, or 0 beyond the end. */
 pid_t pid_set_at(const struct pid_set *set, size_t index);
 bool pid_set_has(const struct pid_set *set, pid_t id);
-/* Ignores ids below 1. */
+/* Adds an id, unless it is below 1. */
 void pid_set_add(struct pid_set *set, pid_t id);
 void pid_set_remove(struct pid_set *set, pid_t id);
-/* Leaves it empty. */
+/* Frees the set's memory and leaves it empty. */
 void pid_set_release(struct pid_set *set);
 
 #endif

@@ -65,8 +65,9 @@ void signals_get_ignored(sigset_t *ret)
             sigaddset(ret, number);
 }
 
-/* Faults concern this process. So does job control: a stopped command would keep the lock, and
- * the shell, which does not know its process group, could not continue it. */
+/* Returns whether a signal is forwarded to the command. Faults are not, because they concern this
+ * process. Nor are the signals of job control: a stopped command would keep the lock, and the
+ * shell, which does not know its process group, could not continue it. */
 static bool is_forwarded(int number)
 {
     static const int own[] = {SIGKILL, SIGCHLD, SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,

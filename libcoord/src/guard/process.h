@@ -9,18 +9,19 @@
 /* Codes that shells use. */
 enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
 
-/* A shell's exit code for a status of waitpid. */
+/* Converts a status of waitpid to the exit code that a shell would report. */
 int child_code(int status);
-enum { REAPED_MAX = 4096 }; /* in one call, so that a flood of orphans cannot hold the caller up */
+enum { REAPED_MAX = 4096 }; /* per call, so that a flood of orphans cannot hold the caller up */
 /* Reaps exited children until there is none, or `kept` is the next. */
 void child_reap_others(pid_t kept);
 
-enum { PID_LEVELS_MAX = 33 }; /* of PID namespaces in Linux */
+enum { PID_LEVELS_MAX = 33 }; /* Linux nests PID namespaces at most this deep */
 /* Inside a contained command, /proc belongs to an outer PID namespace, so its pids are not those
  * of getpid and kill. Lists a process's pids from that namespace inwards, and returns their count:
  * 0 if /proc does not tell. */
 size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX]);
-/* The pid of a listed process, `depth` levels below the namespace of /proc; 0 if it has none. */
+/* Returns the pid that a process listed in /proc has `depth` namespaces further in, or 0 if it has
+ * none there. */
 pid_t pid_at_depth(pid_t listed, size_t depth);
 
 /* The signals that this process ignores now. */
@@ -30,10 +31,11 @@ void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
 /* For POSIX_SPAWN_SETSIGDEF: resets every signal except the ignored ones. */
 void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignored);
 
-/* For a guardian or witness, which does what its arguments say. */
+/* These functions check the arguments of a guardian or witness, which acts on them. */
 int descriptor_of(const char *text); /* -1 if it is no number */
 bool is_set_id(void);                /* also after seteuid(): a child would start with AT_SECURE */
-/* Whether the library of this same user has passed the descriptor. Never in a set-ID program. */
+/* Returns whether `fd` is a pipe that this user created, as the library passes it. It is always
+ * false in a set-ID program. */
 bool is_own_pipe(int fd);
 _Noreturn void refuse_internal_use(const char *argument);
 

@@ -17,9 +17,10 @@
 #include "libcoord/src/guard/process.h"
 
 enum { TEXT_BYTES = 1024, NAME_BYTES = 64 };
-enum { ROUNDS_MAX = 3 }; /* of looking for new orphans; later ones are left to the next search */
+enum { ROUNDS_MAX = 3 }; /* searches for new orphans; later ones are left to the next walk */
 
-/* Takes the result of an open. A process that is gone or hidden is no gap: waiting cannot help. */
+/* Returns `file`, the result of an open, and notes a gap if the open failed for lack of resources.
+ * A process that is gone or hidden is no gap, because waiting cannot help. */
 static void *opened(struct process_list *list, void *file)
 {
     list->has_gaps |= file == NULL && (errno == EMFILE || errno == ENFILE || errno == ENOMEM);
@@ -57,7 +58,7 @@ static void read_status(struct process_list *list, struct process *p)
     p->is_dead = (state == 'Z' || state == 'X') && threads <= 1;
 }
 
-/* False if it is gone. */
+/* Fills in `p`. Returns false if the process is gone. */
 static bool describe(struct process_list *list, pid_t listed, pid_t pid, struct process *p)
 {
     *p = (struct process){.listed = listed, .pid = pid, .parent = SIZE_MAX};
@@ -94,7 +95,8 @@ struct process *process_list_at(const struct process_list *list, size_t index)
     return index < list->entries.length / sizeof(*all) ? &all[index] : NULL;
 }
 
-/* The next name that is a number. At the end it closes the directory and returns 0. */
+/* Returns the next entry of the directory whose name is a number. At the end it closes the
+ * directory and returns 0. */
 static pid_t next_number(struct process_list *list, DIR *directory)
 {
     if (directory == NULL)
@@ -160,7 +162,8 @@ static void move_children(struct process_list *list, const struct process_list *
     }
 }
 
-/* If a parent dies during the walk, its children move to us, whose list was read before. */
+/* Adds the children that we have adopted since our list of children was read. If a parent dies
+ * during the walk, its children become ours. */
 static void add_adopted(struct process_list *list)
 {
     struct process_list own = *list;

@@ -21,7 +21,7 @@ struct process {
     pid_t pid, group, session;     /* in our namespace */
     char name[PROCESS_NAME_BYTES]; /* empty if /proc hides it */
     bool is_dead;                  /* all its threads have ended */
-    size_t parent; /* its index, from process_list_add_descendants; SIZE_MAX for our own child */
+    size_t parent; /* the parent's index in a list of descendants; SIZE_MAX for our own child */
     /* Set by descendants_sort. */
     bool is_guardian, is_in_job;
     bool is_nested; /* below another guardian */
@@ -30,29 +30,31 @@ struct process {
 
 struct process_list {
     struct process self;
-    size_t depth;          /* of our namespace below that of /proc */
+    size_t depth;          /* the levels from the PID namespace of /proc down to ours */
     struct buffer entries; /* of struct process */
     int64_t until_ns;      /* of CLOCK_BOOTTIME; reading stops then, and leaves gaps */
-    bool has_gaps;         /* something could not be read, as for lack of descriptors */
+    bool has_gaps;         /* a read failed, for example for lack of descriptors */
 };
 
 /* Starts with an empty list. */
 void process_list_init(struct process_list *list);
 void process_list_release(struct process_list *list);
-/* False from until_ns on. */
+/* Returns false once until_ns has passed. */
 bool process_list_has_time(struct process_list *list);
-/* NULL beyond the end. Borrowed until the next addition. */
+/* Returns the process at `index`, or NULL beyond the end. It is borrowed until the next
+ * addition. */
 struct process *process_list_at(const struct process_list *list, size_t index);
 
 /* Adds each process for which `id_of`, such as getsid or getpgid, returns `id`. */
 void process_list_add_matching(struct process_list *list, pid_t (*id_of)(pid_t), pid_t id);
-/* The same for two ids, in one pass. */
+/* Like process_list_add_matching, but for two ids in one pass. */
 void process_list_add_either(struct process_list *list, pid_t (*id_of)(pid_t), pid_t id,
                              pid_t other);
 /* Adds our descendants to an empty list, parents first. Only for a process that has children. */
 void process_list_add_descendants(struct process_list *list);
 
-/* Since boot; 0 if /proc hides it. This call can block. */
+/* Returns the process's start time in clock ticks since boot, or 0 if /proc hides it. This call can
+ * block. */
 uint64_t process_list_start_ticks(const struct process *p);
 
 #endif

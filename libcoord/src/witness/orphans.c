@@ -22,7 +22,7 @@ static bool finds_none(const struct process *holder, uint64_t start_ticks)
     struct process_list list;
     const struct process *p;
     process_list_init(&list);
-    /* It may have called setsid later. */
+    /* The holder may have called setsid since, so its pid counts as a session too. */
     process_list_add_either(&list, getsid, holder->session, holder->pid);
     bool none = !list.has_gaps && process_list_start_ticks(&list.self) != 0;
     for (size_t i = 0; none && (p = process_list_at(&list, i)) != NULL; i++)
@@ -34,7 +34,7 @@ static bool finds_none(const struct process *holder, uint64_t start_ticks)
 
 bool orphans_are_dead(const char *origin)
 {
-    enum { SCANS = 2 }; /* one can miss a process whose parent exits meanwhile */
+    enum { SCANS = 2 }; /* one scan can miss a process whose parent exits meanwhile */
     struct process holder = {.pid = 0};
     uint64_t start_ticks = 0;
     bool none = sscanf(origin, "%d %d %" SCNu64, &holder.pid, &holder.session, &start_ticks) == 3;

@@ -18,7 +18,7 @@
 
 enum {
     NOTES_BYTES = 256,
-    PAUSE_MS_MIN = 10, /* before it looks or asks again; doubles */
+    PAUSE_MS_MIN = 10, /* between two attempts; it doubles */
     PAUSE_MS_MAX = 500,
     GUARDIANS_MAX = 256, /* further ones are not watched */
 };
@@ -28,10 +28,10 @@ enum text_part { ENDPOINTS, TLS_FOLDER, SERVER_NAME, CELL_NAME, ORIGIN, TEXT_PAR
 struct watcher {
     int pipe, holder;
     struct witness_brief brief;
-    char text[WITNESS_TEXT_BYTES_MAX + TEXT_PARTS]; /* has all parts, whatever was read */
-    int64_t commands_count;                         /* that may be alive */
+    char text[WITNESS_TEXT_BYTES_MAX + TEXT_PARTS]; /* the spare NULs end any missing part */
+    int64_t commands_count;                         /* commands that may be alive */
     bool pipe_is_closed;
-    char endpoints[PIPE_BUF + 1]; /* of the last note, or "" */
+    char endpoints[PIPE_BUF + 1]; /* from the last note, or "" */
     char note[PIPE_BUF + 1];      /* the one being read */
     size_t note_length;
     struct {
@@ -49,7 +49,7 @@ static const char *text_of(const struct watcher *w, enum text_part part)
     return at;
 }
 
-/* After one lease, nothing that the witness does matters any more. */
+/* Retries last for one lease, because nothing that the witness does matters after that. */
 struct retry {
     int64_t until_ns, pause_ms;
 };
@@ -59,7 +59,7 @@ static struct retry retry_for_a_lease(const struct watcher *w)
     return (struct retry){deadline_of(w->brief.ttl_ms), PAUSE_MS_MIN};
 }
 
-/* False if the time is up. */
+/* Pauses before the next attempt. Returns false if the time is up. */
 static bool retry_pause(struct retry *r)
 {
     (void)poll(NULL, 0, (int)r->pause_ms);
@@ -69,7 +69,8 @@ static bool retry_pause(struct retry *r)
 
 /* ---- waiting ---- */
 
-/* The holder writes the brief in one go, and keeps the pipe open. */
+/* Reads a part of the brief. Returns false if the holder dies or closes the pipe first. The holder
+ * writes the brief in one go, and keeps the pipe open. */
 static bool read_exactly(const struct watcher *w, void *out, size_t length)
 {
     for (uint8_t *at = out; length > 0;) {
@@ -135,7 +136,8 @@ static bool dies_within(int pidfd, int wait_ms)
     return poll(&process, 1, wait_ms) == 1 && (process.revents & POLLIN) != 0;
 }
 
-/* The holder does this too, unless it is stopped or was killed with the guardian. */
+/* Kills what is left of the commands whose guardians have died. The holder does this too, unless it
+ * is stopped or was killed with the guardian. */
 static void clear_after_guardians(struct watcher *w)
 {
     for (size_t i = w->guardians_count; i-- > 0;) {
@@ -152,7 +154,8 @@ static void clear_after_guardians(struct watcher *w)
     }
 }
 
-/* True when the holder and its commands are dead; false if that will never be known. */
+/* Waits, and returns true when the holder and its commands are dead, or false if that will never be
+ * known. */
 static bool await_death(struct watcher *w)
 {
     for (;;) {
@@ -161,7 +164,8 @@ static bool await_death(struct watcher *w)
         if (dead && w->commands_count == 0)
             return true;
         clear_after_guardians(w);
-        /* A dying process closes its descriptors first, but so does one that calls exec. */
+        /* A closed pipe is not enough: a dying process closes its descriptors first, but so does
+         * one that calls exec. */
         if (w->pipe_is_closed && w->guardians_count == 0)
             return w->commands_count == 0 && dies_within(w->holder, (int)w->brief.ttl_ms);
         struct pollfd sources[2 + GUARDIANS_MAX] = {
@@ -195,7 +199,8 @@ static coord_error report_once(struct watcher *w, coord_client *client, int64_t 
                     e != COORD_OK ? e : op_ask_leader(&c, EXECUTE_OF(DEATH, death, &death), false));
 }
 
-/* Until the session is gone, since the leader may die before the expiry is chosen. */
+/* Reports the death repeatedly until the session is gone, because the leader may die before the
+ * expiry is chosen. */
 static void report(struct watcher *w)
 {
     struct retry retry = retry_for_a_lease(w);
@@ -217,7 +222,8 @@ static void report(struct watcher *w)
 
 /* ---- the process ---- */
 
-/* It must not keep the holder's files, sockets or file system busy. */
+/* Closes the other descriptors and leaves the working directory, so that the witness does not keep
+ * the holder's files, sockets or file system busy. */
 static void let_go_of_the_rest(const struct watcher *w)
 {
     unsigned low = (unsigned)ns_min(w->pipe, w->holder),

@@ -20,10 +20,11 @@ enum {
     WITNESS_TEXT_BYTES_MAX = 16 * 1024, /* more than the longest endpoints and path */
 };
 
-/* The holder writes STARTS before it spawns a guardian. DEAD comes from the guardian, or from the
- * holder if the guardian ended without reporting its command's exit. After ENDPOINTS, the same
- * atomic write has a string with a NUL, which replaces the endpoints of the brief. After GUARDIAN
- * it has a guardian's pid: if that dies, the witness kills what is left of its command. */
+/* The notes on the pipe. The holder writes STARTS before it spawns a guardian. DEAD comes from the
+ * guardian, or from the holder if the guardian ended without reporting its command's exit.
+ * ENDPOINTS is followed, in the same atomic write, by a string with a NUL, which replaces the
+ * endpoints of the brief. GUARDIAN is followed by a guardian's pid: if that guardian dies, the
+ * witness kills what is left of its command. */
 enum witness_note {
     WITNESS_COMMAND_STARTS = '+',
     WITNESS_COMMAND_DEAD = '-',
@@ -31,8 +32,9 @@ enum witness_note {
     WITNESS_GUARDIAN = '#',
 };
 
-/* Five strings follow, each with a NUL: the endpoints, the TLS folder, the server name, the
- * cell's name and the origin of orphans. The last is empty or missing if they do not count. */
+/* The first message on the pipe. Five strings follow it, each with a NUL: the endpoints, the TLS
+ * folder, the server name, the cell's name and the origin of orphans. The last is empty or missing
+ * if orphans do not count. */
 struct witness_brief {
     uint32_t version, text_bytes;
     uint64_t session;
@@ -60,14 +62,16 @@ void witness_note(struct witness *w, enum witness_note note);
 /* Kills and reaps the process. */
 void witness_dismiss(struct witness *w);
 
-/* The pipe's writing end, for a guardian; -1 for NULL. Valid until witness_free. */
+/* Returns the pipe's writing end for a guardian, or -1 if `w` is NULL. It is valid until
+ * witness_free. */
 int witness_pipe(const struct witness *w);
-/* In the child of a fork this only frees the memory. Accepts NULL. */
+/* Dismisses the witness and frees it. In the child of a fork this only frees the memory. Accepts
+ * NULL. */
 void witness_free(struct witness *w);
 
 /* ---- in the witness (witness.c) ---- */
 
-/* Returns only if these are not the arguments of a witness. */
+/* Runs the witness and exits. It returns only if the arguments are not those of a witness. */
 void witness_main(int argc, char **argv);
 
 #endif
