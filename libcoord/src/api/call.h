@@ -5,7 +5,7 @@
  *
  *   blocking      the function waits, and the next step runs in the caller's thread.
  *   asynchronous  the function returns CALL_PENDING, and the next step runs in the client's
- *                 callback queue, behind the events that arrived before the answer.
+ *                 callback queue, after the events that arrived before the answer.
  *
  * After CALL_PENDING the call belongs to another thread and must not be touched. Steps run without
  * locks, and every step runs, also after an error. Only the first may use the caller's arguments.
@@ -18,7 +18,7 @@
 #include "libcoord/src/inner.h"
 
 #define CALL_PENDING ((coord_error)-1)
-enum { CALL_STEPS_MAX = 6 }; /* the most that are scheduled at a time */
+enum { CALL_STEPS_MAX = 6 }; /* the most steps that are scheduled at a time */
 
 /* Runs one step of a call. `e` and the thread's error detail are the outcome of the previous
  * step. */
@@ -29,7 +29,7 @@ typedef bool call_take(struct call *c, const Coord__V1__Answer *answer);
 /* Returns the outcome of a wait, or CALL_PENDING. Runs under session.mutex. */
 typedef coord_error call_condition(const struct call *c);
 
-/* The ret_ arguments of a blocking call; NULL where it has none. */
+/* The ret_ arguments of a blocking call. Those that the call does not have are NULL. */
 struct call_returns {
     void **content;
     size_t *length;
@@ -61,15 +61,17 @@ struct call_returns {
 };
 #define RETURNS(...) (&(const struct call_returns){__VA_ARGS__})
 
-/* A blocking call is on the caller's stack, and zero except for `ret`. */
+/* One public call. A blocking call's struct is on the caller's stack, and starts as zeros except
+ * for `ret`. */
 struct call {
     bool is_async;
     coord_done_callback *done;
     void *context;
-    /* For releases and the library's own reads: the limit of calls and
-     * coord_session_interrupt do not apply, and `done` may be NULL. */
+    /* Set for releases and the library's own reads. The limit of calls and coord_session_interrupt
+     * then do not apply, and `done` may be NULL. */
     bool essential;
-    bool obeys_stop; /* the stop of the session's keeper refuses it, even after a resume */
+    /* The call is refused once the session's keeper has stopped, even after a resume. */
+    bool obeys_stop;
 
     /* Set by call_begin. */
     struct coord_client *client;
@@ -78,7 +80,7 @@ struct call {
     int64_t began_ns, deadline_ns;
     uint64_t cancels_count, interrupts_count; /* the group's counts when the call began */
 
-    /* For the operation. */
+    /* The operation uses the fields below as it needs. */
     coord_result result;     /* owns the data that it points to, but not the handles */
     char *path;              /* owned; inside the cell */
     struct coord_node *node; /* counted */
@@ -93,12 +95,12 @@ struct call {
 
     call_step *steps[CALL_STEPS_MAX];
     uint32_t steps_count;
-    atomic_bool cancelled; /* by coord_cancel */
+    atomic_bool cancelled; /* set by coord_cancel */
     bool is_resumed;       /* its steps run in the callback queue */
     bool is_listed;        /* `place` is in group->chains */
     struct list place;
 
-    /* The current wait; under the group's mutex. */
+    /* The fields below describe the current wait, and are guarded by the group's mutex. */
     struct list link; /* in the group's waiters, then in a list of results */
     enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
     call_take *take;
@@ -110,7 +112,7 @@ struct call {
     coord_error status;
     unsigned cause; /* the cause (cause.h) that goes with `detail` */
 
-    /* call_new does not clear the fields from here on: they are a third of the struct. */
+    /* call_new does not clear the fields from here on, because they are a third of the struct. */
     char detail[DETAIL_BYTES];
     sem_t woken;
     struct channel *borrowed;       /* for the current wait of a blocking call, or NULL */

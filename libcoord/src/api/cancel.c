@@ -17,7 +17,8 @@ void call_give_up(struct call *c)
     }
 }
 
-/* Giving up one call can end the waits of others, so the calls are collected first. */
+/* Gives up the cancelled calls in the list. They are collected first, because giving up one call
+ * can end the waits of others. */
 static void give_up_in(struct list *waits)
 {
     struct list chosen;
@@ -82,7 +83,7 @@ void coord_client_cancel(coord_client *client, const void *context)
     if (client == NULL || client_is_inherited(client))
         return;
     cancel_context(&client->own_calls, context);
-    /* A session's mutex cannot be taken under the client's. */
+    /* Copy the list, because a session's mutex must not be taken while the client's is held. */
     size_t count = 0;
     pthread_mutex_lock(&client->mutex);
     for (struct list *at = client->sessions.next; at != &client->sessions; at = at->next)

@@ -1,7 +1,8 @@
 /* cause.h - codes for the causes that the protocol and the public API carry only in words.
  *
  * A cause is set where the failure is known, or where a server's text arrives, and travels beside
- * the message. They are bits, since a search of several servers can fail for several causes. */
+ * the message. The causes are bits, because a search of several servers can fail for several
+ * causes. */
 #ifndef LIBCOORD_CAUSE_H
 #define LIBCOORD_CAUSE_H
 
@@ -9,7 +10,7 @@ enum {
     /* Why a call to one server failed. Of the public functions, only coord_client_open reports
      * these. */
     CAUSE_NO_ANSWER = 1 << 0,
-    CAUSE_CERTIFICATE = 1 << 1, /* or another failure of TLS */
+    CAUSE_CERTIFICATE = 1 << 1, /* a refused certificate, or another failure of TLS */
     CAUSE_EPOCH_WAITS = 1 << 2,
     CAUSE_OUTDATED = 1 << 3,
     CAUSE_CONNECTIONS = 1 << 8, /* a quota or another limit on connections */

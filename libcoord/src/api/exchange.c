@@ -9,14 +9,14 @@
 #include "libcoord/src/io/unary.h"
 
 struct exchange {
-    atomic_uint references; /* the call's, and one until `unary` is done */
+    atomic_uint references; /* one for the call, and one until `unary` is done */
     struct call_group *group;
     struct coord_session *session; /* counted, for `group`; may be NULL */
-    struct call *call;             /* the group's mutex; NULL if it no longer waits */
+    struct call *call; /* guarded by the group's mutex; NULL once the call no longer waits */
     struct unary *unary;
     struct unary_found found;
-    size_t count;                                             /* of replies; 0 in a search */
-    char *addresses[CLIENT_SESSION_ADDRESSES_MAX];            /* owned */
+    size_t count;                                  /* the number of replies; 0 in a search */
+    char *addresses[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     struct unary_reply replies[];
 };
@@ -55,7 +55,8 @@ static void on_done(void *context)
     exchange_unref(x);
 }
 
-/* After COORD_OK, c->exchange is new and the group's mutex is held. */
+/* Starts an exchange for the call. After COORD_OK, c->exchange is the new one, and the group's
+ * mutex is held. */
 static coord_error begin(struct call *c, size_t count, call_step *next)
 {
     if (next != NULL)

@@ -19,11 +19,11 @@ struct call_group {
     struct list chains;            /* asynchronous calls with several steps */
     struct list results;           /* asynchronous calls on their way to the callback queue */
     struct list *to_wake;          /* if set, collects blocking calls for calls_wake */
-    struct call *starting;         /* its wait is being started, and may end at once */
+    struct call *starting;         /* the call whose wait is being started, and may end at once */
     atomic_uint asyncs_count;      /* asynchronous calls whose callback has not begun */
     atomic_uint_fast64_t cancels_count, interrupts_count;
     atomic_bool interrupted;
-    atomic_bool stopped; /* by its keeper; coord_session_resume does not undo that */
+    atomic_bool stopped; /* set by the session's keeper; coord_session_resume does not undo it */
     atomic_bool closed;
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,

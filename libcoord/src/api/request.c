@@ -14,7 +14,7 @@ _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ER
 
 static const char incomplete[] = "the server's answer is incomplete";
 
-/* Released servers send these words, so they are fixed. */
+/* Released servers send the texts that are matched here, so they must not change. */
 unsigned answer_cause(const Coord__V1__Answer *a)
 {
     switch (client_status_of(a)) {
@@ -57,8 +57,9 @@ bool session_had_outage(struct coord_session *s, int64_t since_ns)
     return had_outage;
 }
 
-/* A wait for a lock goes on across a change of leader, so only its end counts. Any other call is
- * answered sooner than STALLED_MS, unless the cell's disks or its line hold it up. */
+/* Records why the session's call got no answer. A wait for a lock continues across a change of
+ * leader, so only an outage at its end counts. Any other call is answered within STALLED_MS, unless
+ * the cell's disks or the network hold it up. */
 static void note_unanswered(struct coord_session *s, const struct call *c)
 {
     enum { STALLED_MS = 3000 }; /* a write waits at most 2 s for other clients' caches */
@@ -72,7 +73,8 @@ static void note_unanswered(struct coord_session *s, const struct call *c)
                                          : UNANSWERED_TOO_SLOW;
 }
 
-/* The caller stopped waiting, at its deadline or after a cancel. */
+/* Writes the error detail of a call whose caller stopped waiting, at its deadline or after a
+ * cancel. */
 static void explain_unanswered(struct coord_session *s, struct call *c)
 {
     if (!c->essential)
@@ -171,7 +173,8 @@ static bool is_release(const struct client_event *event)
             event->write->op_case == COORD__V1__WRITE__OP_RELEASE);
 }
 
-/* Only a read is answered so quickly that a wake-up matters. */
+/* True if the calling thread should read the answer itself. Only a read is answered so quickly that
+ * saving a wake-up matters. */
 static bool reads_own_answer(const struct call *c, const struct client_event *event)
 {
     const struct coord_session *s = c->session;

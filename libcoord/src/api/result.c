@@ -3,7 +3,8 @@
 
 #include "libcoord/src/api/call.h"
 
-/* A call yields few of the fields, and a test is cheaper than a call into libc. */
+/* Tests for NULL first, because most fields are unused, and the test is cheaper than a call into
+ * libc. */
 #define FREE(function, field) (r->field != NULL ? function(unconst(r->field)) : (void)0)
 
 void result_release(const coord_result *r)
@@ -48,7 +49,7 @@ void result_fail(coord_result *r)
 
 void result_return(coord_result *r, const struct call_returns *ret)
 {
-    if (r->txn != NULL) /* it names the part that failed */
+    if (r->txn != NULL) /* even after an error, because it names the failed part */
         MOVE(txn);
     if (r->error != COORD_OK)
         return;

@@ -146,13 +146,14 @@ int64_t calls_stepped(struct call_group *g)
         else
             call_wait_end(c, e);
     }
-    /* Behind the events of the same message, once for all. */
+    /* Queue all results at once, after the events of the same message. */
     if (!list_empty(&g->results))
         dispatch_results(&g->client->dispatch, g->session, &g->results);
     return wake_ns;
 }
 
-/* The thread may have slept, or the callback queue may have been long. */
+/* Checks the condition again, because the thread may have slept, or the callback queue may have
+ * been long. */
 static coord_error check_again(struct call *c, coord_error e)
 {
     return e != COORD_OK ? e : call_until(c, c->condition);

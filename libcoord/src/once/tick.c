@@ -10,9 +10,10 @@
 #include "libcoord/base/timestamp.h"
 
 enum {
-    TOLERANCE_PARTS = 20, /* of a period; 72 minutes of a day cover a change of summer time */
-    EARLY_MS_MAX = 1000,  /* a timer may fire so long before its tick */
-    SKEW_MS_MIN = 60000,  /* a record may be so far ahead of the clock, or half a period */
+    /* The tolerance is 1/20 period; 72 minutes cover a change of summer time. */
+    TOLERANCE_PARTS = 20,
+    EARLY_MS_MAX = 1000, /* a timer may fire this long before its tick */
+    SKEW_MS_MIN = 60000, /* a record may lead the clock by this much, or by half a period */
 };
 
 static int64_t later(int64_t a, int64_t b)
@@ -40,10 +41,10 @@ static int64_t tick_of_period(const struct once_call *call, const struct once_re
     int64_t at_ms = call->called_ms + (tolerance_ms < EARLY_MS_MAX ? tolerance_ms : EARLY_MS_MAX);
     int64_t tick_ms = at_ms - at_ms % period_ms;
     int64_t since_call_ms = call->called_ms - last->called_ms;
-    /* Almost at the time of the recorded call: it is the same firing. */
+    /* A call at almost the time of the recorded one is the same firing of the timer. */
     if (tick_ms > last->tick_ms && since_call_ms < tolerance_ms && -since_call_ms < tolerance_ms)
         return last->tick_ms;
-    /* Almost a period after the recorded call and its tick: it is the next firing. */
+    /* A call almost a period after the recorded call and its tick is the next firing. */
     if (tick_ms <= last->tick_ms &&
         call->called_ms >= later(last->called_ms, last->tick_ms) + period_ms - tolerance_ms)
         return tick_ms + period_ms;

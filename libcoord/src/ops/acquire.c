@@ -13,7 +13,7 @@ enum { DELAY_MS_MAX = 60000, TRY_DEADLINE_MS = 10000 };
 static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
 {
     c->lock->sequencer = sequencer_granted(answer);
-    if (c->lock->sequencer != NULL) /* else `granted` releases it */
+    if (c->lock->sequencer != NULL) /* otherwise the next step releases the lock */
         c->lock->generation = answer->granted->generation;
     return true;
 }
@@ -34,13 +34,14 @@ static bool take_permit(struct call *c, const Coord__V1__Answer *answer)
     return take_grant(c, answer);
 }
 
-/* Before the request, because a revocation can arrive ahead of the grant. */
+/* Gives the lock its handle and adds it to the session. This precedes the request, because a
+ * revocation can arrive ahead of the grant. */
 static void link_lock(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
     if ((++s->last_handle & HANDLE_ELECTS_NOBODY) != 0)
-        s->last_handle += HANDLE_ELECTS_NOBODY; /* the count goes on above it */
+        s->last_handle += HANDLE_ELECTS_NOBODY; /* the count skips that bit */
     lock->handle = s->last_handle | (lock->elects ? 0 : HANDLE_ELECTS_NOBODY);
     list_append(&s->locks, &lock->place);
     pthread_mutex_unlock(&s->mutex);
@@ -62,7 +63,7 @@ static coord_error hand_out(struct call *c, coord_error e)
 {
     struct coord_lock *lock = c->lock;
     if (e == COORD_OK && !lock->withheld)
-        e = lock_hand_out(lock); /* if not, the session has released it */
+        e = lock_hand_out(lock); /* if this fails, the session has released the lock */
     if (e == COORD_OK) {
         c->result.lock = lock;
         return COORD_OK;
@@ -85,7 +86,8 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 
 static coord_error granted(struct call *c, coord_error e)
 {
-    /* Servers that do not know the option cannot name it. A semaphore falls back to its recipe. */
+    /* Servers that do not know the option cannot name it in their error. A semaphore then falls
+     * back to its recipe. */
     if (e == COORD_ERR_UNSUPPORTED && (detail_cause() & CAUSE_UNKNOWN_FIELD) != 0)
         return fail(e, "a transient lock needs feature level 5, and %s",
                     client_kind(c->client)->low_level);
@@ -122,7 +124,8 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
     write.acquire = &m;
     write.stops_admissions = !wish->in_turn;
-    write.creates_node = c->node->instance == 0; /* by path */
+    /* The lock is asked for by path, not by instance. */
+    write.creates_node = c->node->instance == 0;
     call_then(c, hand_out);
     call_then(c, granted);
     if (wish->permits != 0)

@@ -49,7 +49,8 @@ static bool take_activity(struct call *c, const Coord__V1__Answer *answer)
     return true;
 }
 
-/* A leader that does not serve yet has vitals, but no activity. An older program has neither. */
+/* Returns why this answer does not count, or NULL. A leader that does not serve yet has vitals, but
+ * no activity. An older program has neither. */
 static const char *refuses(const Coord__V1__Answer *a)
 {
     const char *why = member_is_no_leader(a);

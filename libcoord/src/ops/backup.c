@@ -81,7 +81,8 @@ coord_error download_begin(struct call *c)
     return try_source(c, COORD_OK);
 }
 
-/* The status in the last reply; NULL, and why, unless it is that of the source in use. */
+/* Returns the status in the last reply if it comes from the source in use. Otherwise returns NULL
+ * and sets *ret_why. */
 static const Coord__V1__MemberStatus *source_status(struct call *c, const char **ret_why)
 {
     const struct download *d = c->state;
@@ -102,7 +103,7 @@ static coord_error leader_told_slot(struct call *c, coord_error e)
     if (e != COORD_OK)
         return e;
     const Coord__V1__MemberStatus *m = source_status(c, &why);
-    /* One that no longer leads may have restarted, and may not have applied its log again. */
+    /* A member that no longer leads may have restarted, and may not have applied its log again. */
     if (m == NULL || strcmp(m->role, "leader") != 0 || m->ballot != d->sources[d->current].ballot) {
         d->current++;
         return ask_leader(c);
@@ -118,7 +119,7 @@ static coord_error leader_answered(struct call *c, coord_error e)
     if (e != COORD_OK)
         return e;
     const Coord__V1__Answer *a = call_reply(c, 0, &why);
-    /* A denial has the revision too. The download then reports the right that is missing. */
+    /* A denial also carries the revision. The download then reports the missing right. */
     if (a == NULL || (client_status_of(a) != ERR_OK && client_status_of(a) != ERR_PERMISSION)) {
         d->current++; /* a deposed leader may not know yet */
         return ask_leader(c);
@@ -152,7 +153,8 @@ static coord_error ask_leader(struct call *c)
     return ask(c, EXECUTE_OF(READ, read, &read), download_survey_wait_ms(c), leader_answered);
 }
 
-/* Servers from before a restore may still run. False if this status is from one of them. */
+/* Keeps only the sources of the latest epoch, because servers from before a restore may still run.
+ * Returns false if this status is from such a server. */
 static bool keep_latest_epoch(struct call *c, const Coord__V1__Answer *status)
 {
     struct download *d = c->state;
@@ -164,7 +166,8 @@ static bool keep_latest_epoch(struct call *c, const Coord__V1__Answer *status)
     return !client_is_past(c->client, status);
 }
 
-/* The given endpoints come first: behind NAT, the members' own addresses may be unreachable. */
+/* Records the members that have answered as sources. The given endpoints are asked first, because
+ * the members' own addresses may be unreachable across NAT. */
 static coord_error surveyed(struct call *c, coord_error e)
 {
     struct download *d = c->state;
@@ -217,7 +220,8 @@ static coord_error begin_survey(struct call *c, coord_error e)
 
 /* ---- downloading ---- */
 
-/* Each member may fail once. One that serves another download is asked until it is free. */
+/* Goes on to the next source unless the download is complete. A member that has failed is not asked
+ * again. One that is busy with another download is asked until it is free. */
 static coord_error source_ended(struct call *c, coord_error e)
 {
     struct download *d = c->state;
@@ -248,7 +252,7 @@ static coord_error send_request(struct call *c, bool close, call_step *next)
     return ask(c, EXECUTE_OF(BACKUP, backup, &d->request), close ? CLOSE_MS : d->wait_ms, next);
 }
 
-/* `why` is given for ERR_UNAVAILABLE. */
+/* Ends the download from the current source. `why` is given for ERR_UNAVAILABLE. */
 static coord_error end_source(struct call *c, enum err outcome, const char *why)
 {
     struct download *d = c->state;
@@ -333,7 +337,8 @@ coord_error download_ask_piece(struct call *c, coord_error e)
     return e != COORD_OK ? e : send_request(c, false, take_piece);
 }
 
-/* Servers of release 0.2.0 ignore min_slot, so the client waits for it too. */
+/* Waits until the source has applied min_slot. Servers of release 0.2.0 ignore that field, so the
+ * client checks it too. */
 static coord_error take_position(struct call *c, coord_error e)
 {
     struct download *d = c->state;

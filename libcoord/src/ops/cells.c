@@ -1,7 +1,8 @@
-/* cells.c - which cells the servers have.
+/* cells.c - lists the cells that the servers host.
  *
  * The endpoints are asked at once, and then the servers that their answers name. A server up to
- * 0.2.0 does not know the request, so a last round asks those for the status of their one cell. */
+ * 0.2.0 does not know the request, so a last round asks such servers for the status of their one
+ * cell. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,14 +14,14 @@ enum { PAUSE_MS = 10 };
 
 struct cell_poll {
     struct address_list asked, old;
-    uint32_t first, old_first; /* in those lists, of the current round */
+    uint32_t first, old_first; /* where the current round begins in those lists */
     bool asks_old;
     int64_t wait_ms;             /* for a round */
     coord_cell_listing *listing; /* borrowed from the result */
     char why[DETAIL_BYTES];
 };
 
-/* A server may answer at two addresses. */
+/* Adds a row unless the listing has it already: a server may answer at two addresses. */
 static void add(coord_cell_listing *l, const char *address, const Coord__V1__ServedCell *from)
 {
     coord_cell_info row = {.member = from->member};
@@ -42,7 +43,7 @@ static void add(coord_cell_listing *l, const char *address, const Coord__V1__Ser
 static void note_listing(struct cell_poll *cell_poll, const char *address,
                          const Coord__V1__CellListing *from)
 {
-    enum { CELLS_MAX = 256 }; /* of one server; more than any has */
+    enum { CELLS_MAX = 256 }; /* per server; more than any server has */
     for (size_t i = 0; i < from->n_cells && i < CELLS_MAX; i++)
         add(cell_poll->listing, address, from->cells[i]);
     for (size_t i = 0; i < from->n_addresses; i++)
@@ -80,7 +81,8 @@ static coord_error ask(struct call *c)
                         list, first, unary_wait_ms(c->deadline_ns, cell_poll->wait_ms), asked);
 }
 
-/* False once a round of the search has failed: the cell may be down. */
+/* Returns whether discovery is in its first round. After a failed round the cell may be down, so it
+ * is not worth waiting for. */
 static bool is_finding_cell(struct coord_client *client)
 {
     pthread_mutex_lock(&client->mutex);
@@ -89,7 +91,8 @@ static bool is_finding_cell(struct coord_client *client)
     return is_finding;
 }
 
-/* A call can be forwarded to a named server only when the client knows the cell's members. */
+/* Waits for discovery before the next round, because a call can be forwarded to a named server only
+ * when the client knows the cell's members. */
 static coord_error ask_named(struct call *c, coord_error e)
 {
     const struct cell_poll *cell_poll = c->state;
@@ -123,7 +126,7 @@ static coord_error asked(struct call *c, coord_error e)
             (void)address_list_add(&cell_poll->old, address);
     }
     *first += count;
-    if (!of_old && client_is_byzantine(c->client)) /* it follows no single server's addresses */
+    if (!of_old && client_is_byzantine(c->client)) /* one server's addresses are not trusted */
         cell_poll->asked.count = cell_poll->first;
     return ask_named(c, COORD_OK);
 }

@@ -3,8 +3,9 @@
  * The owner of an instance never changes, so the one write that succeeds is atomic. Servers of
  * every version know these commands.
  *
- * The asynchronous sets of one path run one at a time. Otherwise one that has to start again would
- * overwrite a later one. A blocking set does not wait for them, because they wait for callbacks. */
+ * The asynchronous sets of one path run one at a time. Otherwise a set that has to start again
+ * would overwrite a later one. A blocking set does not wait for them, because they wait for
+ * callbacks. */
 #include <string.h>
 
 #include "libcoord/base/check.h"
@@ -12,8 +13,8 @@
 
 struct ephemeral {
     struct list place; /* in session->ephemeral_sets */
-    const char *path;  /* the call's */
-    bool is_first;     /* session.mutex: among the sets of its path */
+    const char *path;  /* borrowed from the call */
+    bool is_first;     /* it is the first among the sets of its path; under session.mutex */
     coord_write_options options;
     size_t length;
     char bytes[]; /* the content, then the sequencer */
@@ -56,7 +57,7 @@ static coord_error found(struct call *c, coord_error e)
     return op_put(c, slice_of(node->bytes, node->length), &o);
 }
 
-/* session.mutex is held. */
+/* Returns the oldest waiting or running set of `path`, or NULL. session.mutex is held. */
 static struct ephemeral *first_of(struct coord_session *s, const char *path)
 {
     for (struct list *at = s->ephemeral_sets.next; at != &s->ephemeral_sets; at = at->next)
@@ -73,7 +74,7 @@ static coord_error dequeue(struct call *c, coord_error e)
     struct ephemeral *next = first_of(c->session, c->path);
     if (next != NULL) {
         next->is_first = true;
-        session_look(c->session); /* ends its wait */
+        session_look(c->session); /* ends the wait of that set */
     }
     pthread_mutex_unlock(&c->session->mutex);
     return e;

@@ -8,7 +8,7 @@ enum { ROUND_MS_MAX = 2000, PAUSE_MS = 100 };
 struct founding {
     struct address_list asked;
     bool no_wait;
-    bool is_taken; /* by a seat that has found all seats empty */
+    bool is_taken; /* a seat that found all seats empty has accepted the order */
     char why[DETAIL_BYTES];
 };
 

@@ -4,7 +4,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/ops/ops.h"
 
-/* Kinds of a later release are left out. */
+/* Copies a page of the history. Events of a kind that only a later release knows are left out. */
 static bool take_page(struct call *c, const Coord__V1__Answer *answer)
 {
     if (answer->body_case != COORD__V1__ANSWER__BODY_HISTORY)

@@ -26,7 +26,8 @@ static coord_error send_keep(struct call *c, Coord__V1__Keep *m, int64_t keep_ms
     return call_write(c, &write, take_sequencer);
 }
 
-/* If the Keep was applied after all, the release finds nothing. */
+/* Frees the lock, and releases it first if the Keep has failed. If the Keep was applied after all,
+ * the release finds nothing. */
 static coord_error drop_lock(struct call *c, coord_error e)
 {
     if (e != COORD_OK && !client_is_inherited(c->lock->node->session->client))
@@ -76,7 +77,7 @@ coord_error coord_lock_keep_async(coord_lock *lock, int64_t keep_ms, const char 
     return call_run(c, keep(c, lock, keep_ms, note, deadline_ms));
 }
 
-/* Also sets c->path. */
+/* Begins a call on a kept lock, and sets c->path to the sequencer's path. */
 static coord_error begin_kept(struct call *c, coord_session *session, const char *sequencer,
                               int64_t deadline_ms)
 {

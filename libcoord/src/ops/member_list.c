@@ -80,8 +80,8 @@ static void note_own_report(coord_member_list *list, const Coord__V1__MemberStat
     m->has_certificate = from->has_certificate;
     m->certificate_ends_soon = from->has_certificate && !from->certificate_fresh &&
                                from->certificate_days < VALIDITY_WARNING_DAYS_MAX;
-    /* Each election leaves members without a leader for a moment. A survey finds those that stay
-     * so. */
+    /* Each election leaves members without a leader for a moment, so that is no objection here. A
+     * survey finds the members that stay without one. */
     m->unfit = from->fitness == FITNESS_NO_LEADER ? NULL : fitness_objection(from->fitness);
     for (size_t i = 0; i < from->n_unlinked && i < sizeof m->unlinked / sizeof *m->unlinked; i++)
         m->unlinked[i] = from->unlinked[i];

@@ -6,7 +6,8 @@
 
 #include "libcoord/src/session/session.h"
 
-/* The list as one server knows it. For a server of 0.1.0: its founders, at level 1. */
+/* Returns the member list as one server knows it. For a server of 0.1.0, that is its founders, at
+ * level 1. */
 coord_member_list *member_list_new(const Coord__V1__MemberStatus *from);
 /* Merges an answer into *list, which may be NULL: keeps the newer list, and what each member
  * reported about itself. `leads`: the answer is from the latest leader seen so far. */
@@ -14,7 +15,7 @@ void member_list_note(coord_member_list **list, const Coord__V1__MemberStatus *f
 coord_member_info *member_list_find(const coord_member_list *list, uint32_t id); /* or NULL */
 
 bool member_leads(const Coord__V1__MemberStatus *m);
-/* For unary_search: refuses every answer but the leader's status. */
+/* A filter for unary_search that refuses every answer but the leader's status. */
 const char *member_is_no_leader(const Coord__V1__Answer *a);
 uint64_t member_epoch(const Coord__V1__MemberStatus *m);
 

@@ -38,7 +38,7 @@ struct inquiry {
 
 /* ---- the request ---- */
 
-/* Programs of release 0.2.0 have the struct without `key`. */
+/* Copies the caller's struct. Programs of release 0.2.0 pass a shorter one, without `key`. */
 static coord_error copy(const coord_member_change *given, coord_member_change *ret)
 {
     if (given == NULL)
@@ -149,7 +149,8 @@ static void encode(struct inquiry *q, const coord_member_change *r)
 
 /* ---- the answer ---- */
 
-/* It names the members that answer the leader. To be freed; NULL if the status is incomplete. */
+/* Returns a join token with the addresses of the members that answer the leader, or NULL if the
+ * status is incomplete. The caller frees it. */
 static char *token_new(const struct inquiry *q, const Coord__V1__MemberStatus *from)
 {
     struct join_token token = {.epoch = from->epoch, .id = from->invited};
@@ -204,7 +205,7 @@ static call_step probe;
 static coord_error try_again(struct call *c, const char *why)
 {
     struct inquiry *q = c->state;
-    /* An attempt that the deadline cut short knows less than the one before it. */
+    /* Keep the earlier reason if the deadline has cut this attempt short. */
     if (!q->retried || q->sent || unary_wait_ms(c->deadline_ns, 1) > 0)
         (void)snprintf(q->why, sizeof q->why, "%s", why);
     q->retried = true;
@@ -229,7 +230,8 @@ static coord_error requested(struct call *c, coord_error e)
     return call_take_answer(c, a, take_list);
 }
 
-/* Such a leader would report its own level as the highest, and end a hold. */
+/* Returns whether some member runs a newer program than the leader. Such a leader would report its
+ * own level as the highest, and end a hold. */
 static bool leader_is_older(const Coord__V1__MemberStatus *leader)
 {
     for (size_t i = 0; i < leader->n_list; i++)
@@ -291,7 +293,7 @@ static coord_error probe(struct call *c, coord_error e)
         e = COORD_ERR_TIMEOUT;
     if (e != COORD_OK)
         return give_up(c, e);
-    if (!client_has_cell(c->client)) /* any request waits for it */
+    if (!client_has_cell(c->client)) /* any request waits until the cell is known */
         return call_ask_first(c, unary_status_request(), (struct unary_search){0}, cell_awaited);
     return client_kind(c->client)->members(c, q->changes ? &q->admin : NULL,
                                            q->has_key ? q->key : NULL, q->address);

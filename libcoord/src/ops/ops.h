@@ -1,5 +1,5 @@
-/* ops.h - the parts of operations that other operations use. Those with a `struct call` can wait
- * (api/call.h), and leave their outcome in c->result. */
+/* ops.h - the parts of operations that other operations use. Functions that take a `struct call`
+ * can wait (api/call.h), and leave their outcome in c->result. */
 #ifndef LIBCOORD_OPS_H
 #define LIBCOORD_OPS_H
 
@@ -19,8 +19,8 @@
 
 /* ---- nodes (node_call.c) ---- */
 
-call_take take_stat;     /* the answer must have a stat */
-call_take take_any_stat; /* it may have none */
+call_take take_stat;     /* requires a stat in the answer */
+call_take take_any_stat; /* accepts an answer without a stat */
 call_take take_content;
 void content_take(coord_result *r, const Coord__V1__Content *content);
 
@@ -32,25 +32,26 @@ coord_error op_get(struct call *c, coord_freshness freshness);
 coord_error op_stat(struct call *c, coord_freshness freshness);
 coord_error op_put(struct call *c, struct slice content, const coord_write_options *o);
 coord_error op_create(struct call *c, struct slice content, const coord_write_options *o);
-/* `handle`: of the lock that the caller holds on the node, or 0. */
+/* Deletes the node. `handle` is that of the lock that the caller holds on it, or 0. */
 coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t handle);
-/* Lists the lock of the node, or else the first below it. `session` 0: with all claims. */
+/* Lists the lock of the node, or else the first lock below it. With `session` 0, the listing has
+ * the claims of all sessions. */
 coord_error op_first_lock(struct call *c, uint64_t session, call_take *take);
 
 ProtobufCBinaryData message_data(struct slice content);
-/* `flags`: those that the call accepts. */
+/* Validates write options. `flags` are the flags that the call accepts. */
 coord_error write_options_check(const coord_write_options *o, uint32_t flags);
-/* `o` may be NULL. */
+/* Validates read options, which may be NULL, and returns their freshness in *ret. */
 coord_error read_options_check(const coord_read_options *o, coord_freshness *ret);
 
-/* cached.c: a Get from the cache, or one that fills it. */
+/* Serves a Get from the cache, or sends one that fills the cache (cached.c). */
 coord_error op_cached(struct call *c, call_take *take);
-/* For a refusal of struct cell_kind. */
+/* Fails with COORD_ERR_UNSUPPORTED if `refusal`, a text of struct cell_kind, is not NULL. */
 static inline coord_error op_unless(const char *refusal)
 {
     return refusal != NULL ? fail(COORD_ERR_UNSUPPORTED, "%s", refusal) : COORD_OK;
 }
-/* status.c, step_down.c, members.c and backup.c: the calls of paxos_cell. */
+/* The calls of paxos_cell (status.c, step_down.c, members.c and backup.c). */
 coord_error op_status(struct call *c, int64_t wait_ms);
 coord_error op_step_down(struct call *c, uint32_t to);
 coord_error op_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
@@ -58,19 +59,19 @@ coord_error op_members(struct call *c, const Coord__V1__Admin *change, const uin
 coord_error op_backup(struct call *c);
 /* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);
-/* stale.c: asks any server. Uses c->state. */
+/* Sends a read to any server (stale.c). Uses c->state. */
 coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take);
-/* ephemeral.c: creates or writes the session's ephemeral node. Uses c->state. */
+/* Creates or writes the session's ephemeral node (ephemeral.c). Uses c->state. */
 coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_write_options *o);
-/* children.c */
+/* Reads a node and all its children (children.c). */
 coord_error op_children(struct call *c);
-/* session.c */
+/* Validates session options (session.c). */
 coord_error session_options_check(const coord_session_options *o);
 /* Ends and frees c->session. */
 coord_error op_session_close(struct call *c);
-/* list.c */
+/* Takes a listing of locks from an answer (list.c). */
 call_take take_locks;
-/* The last component; to be freed. */
+/* Returns the last component of the child's path. The caller frees it. */
 char *name_of(const struct call *c, const Coord__V1__Stat *child);
 
 /* ---- locks (lock.c, acquire.c, release.c) ---- */
@@ -78,41 +79,42 @@ char *name_of(const struct call *c, const Coord__V1__Stat *child);
 struct lock_wish {
     bool wait, shared, transient;
     uint32_t delay_ms;
-    uint32_t
-        permits;  /* not 0: c->node is the call's own, and gets the path of the granted permit */
-    bool in_turn; /* it does not overtake those who wait for a permit */
+    uint32_t permits; /* if not 0, c->node is the call's own and gets the granted permit's path */
+    bool in_turn;     /* do not overtake those who wait for a permit */
     bool elects;
     bool withheld; /* the caller calls lock_hand_out; until then a revoked lock is released */
-    struct slice content; /* of an election: written with the grant */
+    struct slice content; /* an election's value, which is written with the grant */
 };
 coord_error lock_options_check(const coord_lock_options *options);
 struct lock_wish lock_wish_of(const coord_lock_options *options, bool wait);
-/* The deadline of a call that waits in the queue for `timeout_ms`; 0 is a try. */
+/* Returns the deadline of a call that waits in the queue for `timeout_ms`. A timeout of 0 is a
+ * try. */
 int64_t lock_deadline_ms(const coord_lock_options *options, int64_t timeout_ms);
 /* Acquires the lock of c->node as c->result.lock. */
 coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
-/* A first step. Sets c->lock and frees it in the end, unless the call is not allowed to block. */
+/* Begins a call that releases the lock. It sets c->lock and frees it in the end, unless the call is
+ * not allowed to block. */
 coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms);
-/* The sequencer in an answer, to be freed; NULL if it has none. */
+/* Returns the sequencer in an answer, or NULL if it has none. The caller frees it. */
 char *sequencer_granted(const Coord__V1__Answer *answer);
-/* No call waits for it; it is retried as long as the session lives. */
+/* Sends a release for which no call waits. It is retried as long as the session lives. */
 void lock_release_in_background(const struct coord_lock *lock);
-/* Before a close: a campaign in flight may have won, and the session's end would leave its value.
- */
+/* Resigns from each election whose lock the application has not got yet. Call this before a close:
+ * a campaign in flight may have won, and the session's end would leave its value. */
 void locks_resign_undelivered(struct coord_session *s);
 
 /* Makes the one lock that a node handle can have. It has no handle number yet. */
 coord_error lock_new(struct coord_node *node, struct coord_lock **ret);
 void lock_free(struct coord_lock *lock); /* does not release it */
-/* session.mutex is held. NULL if this process has none with the handle. */
+/* Returns the session's lock with this handle, or NULL. session.mutex is held. */
 struct coord_lock *lock_of(struct coord_session *s, uint64_t handle);
-/* Whether it, or a lock chained to it, was revoked. session.mutex is held. */
+/* Returns whether the lock, or one that is chained to it, was revoked. session.mutex is held. */
 bool lock_is_revoked(const struct coord_lock *lock);
 /* Does the work of coord_lock_lost. session.mutex is held. */
 bool lock_is_lost(const struct coord_lock *lock, int64_t now);
 /* Moves the caller's loan of the lock's session into the lock (keeper/margin.c). */
 void lock_take_loan(struct coord_lock *lock);
-/* Moves that loan back to the caller. Returns NULL if the lock is NULL or has none. */
+/* Moves the lock's loan back to the caller. Returns NULL if the lock is NULL or has no loan. */
 struct coord_session *lock_give_loan(struct coord_lock *lock);
 /* Marks a lock as lost if it has a loan. `lock` may be NULL. session.mutex is held. */
 void lock_warn(struct coord_lock *lock, int64_t now);
@@ -125,7 +127,8 @@ coord_error op_campaign(struct call *c, coord_session *session, const char *path
 struct coord_lock *election_into_lock(struct coord_election *election);
 /* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */
 coord_error lock_hand_out(struct coord_lock *lock);
-/* Before and after the holder deletes the node. Meanwhile the lock does not count as held. */
+/* Call these before and after the holder deletes the node. In between, the lock does not count as
+ * held. */
 void lock_doubt(struct coord_session *s, uint64_t handle);
 void lock_doubt_over(struct coord_session *s, uint64_t handle, coord_error outcome);
 char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64_t generation,
@@ -133,7 +136,7 @@ char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64
 
 /* ---- watches (watch.c, present.c) ---- */
 
-/* A watch of c->path, which the servers do not know yet. */
+/* Creates a watch of c->path, without registering it with the servers. */
 struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_callback *callback,
                               void *context);
 coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision);

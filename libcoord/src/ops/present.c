@@ -13,10 +13,10 @@
 struct present {
     coord_watch_callback *callback; /* the application's */
     void *context;
-    coord_result state; /* owned; revision 0: there is none to deliver */
+    coord_result state; /* owned; revision 0: there is no state to deliver */
     uint64_t shown;     /* the revision of the last state delivered */
     uint64_t seen;      /* the highest revision of an event */
-    bool resynced;      /* since the last read began */
+    bool resynced;      /* a RESYNC has come since the last read began */
     bool reading;
 };
 
@@ -27,7 +27,8 @@ void present_free(struct present *p)
     free(p);
 }
 
-/* In the calls of this file, c->result.watch is the watch. */
+/* Reads the state that the watch reports. In all calls of this file, c->result.watch is the
+ * watch. */
 static coord_error read_state(struct call *c, call_step *next)
 {
     uint32_t what = c->result.watch->what;
@@ -62,7 +63,8 @@ static coord_error keep_if_current(struct call *c, coord_error e)
     return COORD_OK;
 }
 
-/* The application's cancel also ends this read. A closing session refuses the next one. */
+/* Reads again if the read was cancelled: a cancel by the application hits this read too. That ends
+ * when the session closes, because it then refuses the next read. */
 static void on_read(void *context, const coord_result *result)
 {
     struct coord_watch *w = context;
@@ -143,7 +145,8 @@ static coord_error registered(struct call *c, coord_error e)
         return e;
     struct coord_session *s = c->session;
     watch_prompt(c->result.watch);
-    /* The answer shows the state, so the event comes first. */
+    /* The caller can see the new state once this call returns, so earlier events are delivered
+     * first. */
     if (!c->is_async)
         dispatch_await(&c->client->dispatch, atomic_load(&s->last_event), c->deadline_ns);
     pthread_mutex_lock(&s->mutex);

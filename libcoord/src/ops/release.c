@@ -27,7 +27,7 @@ void lock_let_go(struct coord_session *s, char *path, uint64_t handle)
     session_step(s, &event);
 }
 
-/* session.mutex is held. */
+/* Submits a release that has no deadline and no waiting call. session.mutex is held. */
 static void submit_release(const struct coord_lock *lock)
 {
     const struct coord_node *node = lock->node;
@@ -60,7 +60,7 @@ void locks_resign_undelivered(struct coord_session *s)
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* From here on the lock does not count as held. Returns whether it was revoked. */
+/* Makes the lock no longer count as held. Returns whether it was revoked. */
 static bool stop_holding(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
@@ -83,8 +83,8 @@ static coord_error report_revoked(struct call *c, coord_error e)
     return fail(COORD_ERR_NOT_HELD, "the lock was taken by force");
 }
 
-/* Their releases are sent before that of the first lock, so its answer covers them. Returns
- * whether one was revoked. */
+/* Releases the locks that are chained to `lock`, and returns whether one of them was revoked. Their
+ * releases are sent before that of `lock`, so its answer covers them. */
 static bool release_chained(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
@@ -119,7 +119,8 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     Coord__V1__Release m;
     Coord__V1__Write write;
     fill_release(lock->node, lock->handle, lock->elects, &m, &write);
-    write.unawaited = c->is_async && c->done == NULL && !lock->elects; /* observers wait */
+    /* A resignation has observers. */
+    write.unawaited = c->is_async && c->done == NULL && !lock->elects;
     if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);

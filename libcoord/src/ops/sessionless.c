@@ -17,10 +17,10 @@
 
 enum {
     TRANSFER_MS_MAX = 60000,
-    /* As long as a session stays with a leader that leaves its calls unanswered. */
+    /* The time for which a session, too, stays with a leader that leaves its calls unanswered. */
     LEADER_SILENCE_MS = CLIENT_SESSION_PROBE_MS + CLIENT_SESSION_BEAT_TIMEOUT_MS,
-    /* A load balancer may pass each call to the next server. It gets a write so often, and then the
-     * leader is searched again. */
+    /* A load balancer may pass each call to the next server. A write is sent to it at most this
+     * many times, and then the leader is searched again. */
     PROXY_SENDS_MAX = 16,
 };
 
@@ -29,11 +29,11 @@ struct sessionless {
     bool asks_status; /* the present attempt is a status request */
     uint32_t sends_left;
     struct prng prng;
-    uint64_t term; /* the last news of a leader that was followed */
+    uint64_t term; /* the term in the last news of a leader that the search followed */
     struct leader_search search;
-    /* For the deadline. */
-    char why[DETAIL_BYTES];     /* of the last server that gave no answer */
-    char refusal[DETAIL_BYTES]; /* of the last that put the request off */
+    /* These make up the error if the deadline passes. */
+    char why[DETAIL_BYTES];     /* why the last silent server gave no answer */
+    char refusal[DETAIL_BYTES]; /* the message of the last server that put the request off */
     coord_error refused_with;
     int64_t refused_ns;
     size_t length;
@@ -66,8 +66,9 @@ static coord_error give_up(const struct call *c)
     return fail(COORD_ERR_TIMEOUT, "%s", detail);
 }
 
-/* A large answer on a slow link is awaited while bytes arrive. Other clients than short-lived ones
- * keep the usual limit too, because the traffic of their sessions could hide a lost call. */
+/* Sends a request to the server that the search has chosen. A short-lived client waits for a large
+ * answer on a slow link while bytes arrive. Other clients also keep the usual limit, because the
+ * traffic of their sessions could hide a lost call. */
 static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *request,
                                int64_t silence_ms)
 {
@@ -101,7 +102,8 @@ static coord_error send_request(struct call *c, bool to_known_leader)
     return e;
 }
 
-/* A redirect may name a member that the client does not know. Its status has the member list. */
+/* Begins one attempt. An unknown server is first asked for its status, which has the member list,
+ * because a redirect may name a member that the client does not know. */
 static coord_error attempt(struct call *c)
 {
     struct sessionless *q = c->sessionless;
@@ -167,7 +169,7 @@ static coord_error unanswered(struct call *c, const struct unary_found *found)
     struct sessionless *q = c->sessionless;
     if (q->writes && !q->asks_status && !found->is_unseen)
         return fail(COORD_ERR_MAYBE_APPLIED, "%s", found->why);
-    /* An attempt that the deadline cut short knows less than the one before it. */
+    /* Keep the earlier reason if the deadline has cut this attempt short. */
     if (q->why[0] == '\0' || !is_overdue(c))
         (void)snprintf(q->why, sizeof q->why, "%s", found->why);
     if (is_overdue(c))
@@ -209,7 +211,8 @@ static coord_error status_answered(struct call *c, const struct route *route,
     return is_overdue(c) ? give_up(c) : send_request(c, true);
 }
 
-/* The cell is overloaded, or waits after a recovery. It has not acted on the request. */
+/* Retries a request that the cell has put off without acting on it, because it is overloaded or
+ * waits after a recovery. */
 static coord_error put_off(struct call *c, const Coord__V1__Answer *a)
 {
     struct sessionless *q = c->sessionless;
@@ -257,7 +260,8 @@ static void locate(void *context, const struct client_session_config *config)
     q->term = config->term;
 }
 
-/* A client that was opened without waiting knows neither its members nor its kind of cell yet. */
+/* Starts the search, but first waits for discovery. A client that was opened without waiting knows
+ * neither its members nor its kind of cell yet. */
 static coord_error begin(struct call *c, coord_error e)
 {
     if (e == COORD_OK)

@@ -1,8 +1,8 @@
 /* step_down.c - transfers the cell's leadership.
  *
- * A hand-over is not idempotent, so it is sent to one leader only. If that one gives no verdict
+ * A hand-over is not idempotent, so it is sent to one leader only. If that leader gives no verdict
  * and a wanted member leads afterwards, the request is fulfilled. A leader that has lost contact
- * with its majority refuses without acting, and is asked again until the deadline. One that
+ * with its majority refuses without acting, and is asked again until the deadline. A leader that
  * wins the election after its own hand-over is asked again too. */
 #include <stdio.h>
 #include <string.h>
@@ -15,18 +15,18 @@ enum {
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
     HEIR_TRIES_MAX = 40, /* a member that has just started gets two seconds; then UNAVAILABLE */
-    HAND_OVERS_MAX = 3,  /* after which the same member leads; likewise */
+    HAND_OVERS_MAX = 3,  /* if the same member still leads after these: UNAVAILABLE */
 };
 
 struct hand_over {
     uint32_t to;
     uint32_t asked;   /* the member that may have acted on the request */
-    bool repeated;    /* it was asked more than once */
+    bool repeated;    /* that member was asked more than once */
     uint32_t refuser; /* the last member that certainly did not act on it */
     bool confirmed;   /* `asked` has stepped down, and the successor is not known yet */
     uint32_t hand_overs_count, heir_tries_count;
     bool has_peers; /* the leader is not the only voter */
-    uint32_t turn;  /* in the client's endpoints */
+    uint32_t turn;  /* an index into the client's endpoints */
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     char why[DETAIL_BYTES];
 };
@@ -50,7 +50,7 @@ static const Coord__V1__Answer *reply(struct call *c)
     return answer;
 }
 
-/* At the deadline, or after a cancel. */
+/* Ends the call at the deadline, or after a cancel. */
 static coord_error give_up(struct call *c, coord_error e)
 {
     const struct hand_over *h = c->state;
@@ -62,11 +62,12 @@ static coord_error give_up(struct call *c, coord_error e)
 
 static coord_error try_again(struct call *c)
 {
-    /* The first member mostly names the leader. */
+    /* The first retry needs no pause, because the first member usually names the leader. */
     return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS, probe) : probe(c, COORD_OK);
 }
 
-/* The caller gets this reason rather than a timeout. */
+/* Returns whether to stop after the leader has refused the successor: after too many tries, or just
+ * before the deadline. The caller then gets that reason rather than a timeout. */
 static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refusal)
 {
     enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };
@@ -102,7 +103,7 @@ static coord_error requested(struct call *c, coord_error e)
     return try_again(c);
 }
 
-/* A ready voter other than the leader and `except`, or 0. */
+/* Returns a ready voter other than the leader and `except`, or 0. */
 static uint32_t third_voter(const Coord__V1__MemberStatus *leader, uint32_t except)
 {
     for (size_t i = 0; i < leader->n_list; i++) {
@@ -131,7 +132,8 @@ static coord_error leader_found(struct call *c, const Coord__V1__MemberStatus *s
     if (h->hand_overs_count == HAND_OVERS_MAX)
         return fail(COORD_ERR_UNAVAILABLE, "member %u stepped down, but was elected again", leader);
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
-    /* Either the refuser or this member led when the call began. */
+    /* Either the refuser or this member led when the call began, so the successor is a third
+     * voter. */
     m.to = h->to == 0 && h->refuser != 0 && leader != h->refuser ? third_voter(status, h->refuser)
                                                                  : h->to;
     h->repeated = h->asked != 0 && !h->confirmed;
@@ -153,7 +155,7 @@ static coord_error probed(struct call *c, coord_error e)
     struct hand_over *h = c->state;
     if (e != COORD_OK)
         return give_up(c, e);
-    if (client_is_byzantine(c->client)) /* found out only now */
+    if (client_is_byzantine(c->client)) /* discovery has shown that only now */
         return byzantine_cell.step_down(c, h->to);
     const Coord__V1__Answer *a = reply(c);
     const char *next = "";

@@ -1,11 +1,12 @@
-/* by_path.c - see by_path.h. The node is not looked up first: the request names no instance, so
- * the lock of an existing node costs one round trip, and one that the cell refuses creates none.
- * From feature level 6 on, the same request creates a missing node. Below it, a Create follows. */
+/* by_path.c - see by_path.h. The node is not looked up first: the request names no instance, so the
+ * lock of an existing node costs one round trip, and a request that the cell refuses creates no
+ * node. From feature level 6 on, the same request creates a missing node. Below it, a Create
+ * follows. */
 #include "libcoord/src/recipes/by_path.h"
 
 #include "libcoord/base/check.h"
 
-enum { CREATIONS_MAX = 16 }; /* of a node that others keep deleting; then NO_NODE */
+enum { CREATIONS_MAX = 16 }; /* if others keep deleting the node; then NO_NODE */
 
 coord_error by_path_begin(struct call *c, coord_session *session, const coord_lock_options *options,
                           int64_t timeout_ms, struct lock_wish *ret_wish)
@@ -31,7 +32,8 @@ static coord_error ask(struct call *c)
 
 static coord_error created(struct call *c, coord_error e)
 {
-    /* If a cancel or the deadline left the creation open, the next request is refused for that. */
+    /* If a cancel or the deadline has left the creation's outcome unknown, the next request fails
+     * for the same reason. */
     return e == COORD_OK || e == COORD_ERR_NODE_EXISTS || e == COORD_ERR_MAYBE_APPLIED ? ask(c) : e;
 }
 

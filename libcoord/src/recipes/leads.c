@@ -1,9 +1,10 @@
-/* leads.c - who holds a node's lock leads, if it was elected.
+/* leads.c - the holder of a node's lock leads if it got the lock in an election.
  *
- * An election sets the content in the entry that grants the lock: both have one generation
- * then. That alone does not tell all. A leader may write the node again, and so may whoever
- * took a plain lock; and who resigns empties the node in the entry that may grant the lock to
- * the next in line, whatever that one wants it for. There the holder's handle decides. */
+ * An election sets the content in the entry that grants the lock, so both then have the same
+ * generation. That does not decide every case. A leader may write the node again, and so may the
+ * holder of a plain lock. A leader that resigns empties the node in an entry that may also grant
+ * the lock to the next waiter, which need not be a candidate. In these cases the holder's handle
+ * decides. */
 #include <stdlib.h>
 #include <string.h>
 

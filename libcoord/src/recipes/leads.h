@@ -1,4 +1,4 @@
-/* leads.h - whether the content of a node is that of an elected leader. */
+/* leads.h - decides whether the content of a node is that of an elected leader. */
 #ifndef LIBCOORD_LEADS_H
 #define LIBCOORD_LEADS_H
 
@@ -6,7 +6,8 @@
 
 enum leads { LEADS_NOBODY, LEADS, LEADS_PERHAPS /* the holder's handle decides */ };
 enum leads leads(const coord_stat *stat);
-/* `locks` is from op_first_lock. LEADS_PERHAPS: the grant in `stat` has ended. */
+/* Decides by the holder's handle. `locks` is from op_first_lock. Returns LEADS_PERHAPS if the grant
+ * in `stat` has ended. */
 enum leads leads_by_holder(const coord_stat *stat, const char *path,
                            const coord_lock_listing *locks);
 /* Reads c->path. c->result.sequencer is set if the content is a leader's. */

@@ -95,8 +95,9 @@ static coord_error decide(struct call *c, coord_error e)
                     last.host, tick);
     }
     CHECK(job->due_ms > last.tick_ms);
-    /* A caller that may lock but not write would repeat the work at each call. The cell checks the
-       right before the generation, and no node has this one. */
+    /* Check the right to write with a write that must fail: the cell checks the right before the
+     * generation, and no node has this generation. Otherwise a caller that may lock but not write
+     * would repeat the work at each call. */
     call_then(c, on_probed);
     return put(c, slice_of("", 0), UINT64_MAX);
 }
@@ -167,10 +168,10 @@ coord_error coord_once_record_async(coord_session *session, const char *sequence
     return call_run(c, record(c, session, sequencer, tick_ms, called_ms, deadline_ms));
 }
 
-/* ---- the whole ---- */
+/* ---- coord_once ---- */
 
-/* Finished work runs again if its record fails, so by default that step lasts as long as the
- * session. */
+/* Returns the deadline for writing the record. Finished work runs again if that write fails, so by
+ * default it is tried as long as the session lives. */
 static int64_t record_deadline_ms(int64_t deadline_ms)
 {
     const coord_once_options defaults = COORD_ONCE_OPTIONS_INIT;
@@ -223,7 +224,7 @@ coord_error coord_once(coord_session *session, const char *path, const coord_onc
         e = run_locked(lock, &call, o->deadline_ms, work, context, &outcome);
     else if (e == COORD_ERR_LOCK_HELD)
         e = COORD_OK;
-    char detail[DETAIL_BYTES]; /* the release overwrites the thread's */
+    char detail[DETAIL_BYTES]; /* the release overwrites the thread's detail */
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
     (void)coord_unlock(lock, o->deadline_ms);
     if (e != COORD_OK)

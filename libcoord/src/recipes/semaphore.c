@@ -29,18 +29,18 @@ enum { TRY_GATE_MS = 100, TRY_GATE_STILL_MS = 1600 };
 enum { NAME_BYTES = 256, PERMIT_PATH_BYTES = 1024 + NAME_BYTES };
 
 struct semaphore {
-    struct lock_wish wish; /* of the acquire in progress */
+    struct lock_wish wish; /* the options of the acquire in progress */
     struct lock_wish asked;
     uint32_t limit;
     int64_t deadline_ns;       /* of the whole call */
-    int64_t try_gate_ms;       /* of a try's last wait for the gate; 0: there was none */
-    uint32_t try_free_count;   /* of permits, before that wait */
+    int64_t try_gate_ms;       /* a try's last wait for the gate; 0: there was none */
+    uint32_t try_free_count;   /* the free permits before that wait */
     struct coord_lock *gate;   /* owned; NULL until it is granted */
     struct coord_watch *watch; /* owned; NULL until the call has to wait for a permit */
 
-    /* Of the last survey. */
+    /* The results of the last survey. */
     bool taken[COORD_SEMAPHORE_LIMIT_MAX];
-    uint32_t other_limit;   /* of a held permit; 0: none */
+    uint32_t other_limit;   /* a different limit that a held permit has; 0: none */
     char after[NAME_BYTES]; /* where the next page begins; "": there is none */
 };
 
@@ -115,7 +115,7 @@ static coord_error survey(struct call *c, call_step *next)
     return read_page(c);
 }
 
-/* 0: none. */
+/* Returns the number of the first free permit, from 1, or 0 if all are taken. */
 static uint32_t first_free(const struct semaphore *s)
 {
     for (uint32_t i = 0; i < s->limit; i++)
@@ -164,7 +164,8 @@ static coord_error await_change(struct call *c)
     call_then(c, survey_again);
     if (s->watch != NULL)
         return call_until(c, has_changed);
-    /* It has no callback, so a blocking call does not wait behind those of the application. */
+    /* The watch has no callback, so a blocking call does not wait for the application's
+     * callbacks. */
     s->watch = watch_new(c, COORD_WATCH_LOCK | COORD_WATCH_SUBTREE, NULL, NULL);
     return watch_register(c, s->watch, 0);
 }
@@ -241,7 +242,7 @@ static coord_error finish(struct call *c, coord_error e)
     struct semaphore *s = c->state;
     struct coord_lock *permit = by_path_take(c);
     coord_watch_close(s->watch);
-    /* Without the gate, a caller with another limit may have taken a permit too. */
+    /* If the gate was lost, a caller with another limit may have taken a permit too. */
     if (e == COORD_OK && s->gate != NULL && coord_lock_lost(s->gate))
         e = fail(COORD_ERR_NOT_HELD, "the place in the semaphore's queue was lost");
     if (e == COORD_OK)
