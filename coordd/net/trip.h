@@ -5,10 +5,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* From here on, HTTP/2's first window of 64 KiB limits a connection to about 30 MB a second. */
+/* From this round trip on, HTTP/2's first window of 64 KiB limits a connection to about 30 MB a
+ * second. */
 enum { TRIP_LONG_US = 2000 };
 
-/* Whether its shortest round trip so far was long. False for a UNIX socket. */
+/* Returns whether the connection's shortest round trip so far was long; false for a UNIX socket. */
 bool trip_is_long(int fd);
 
 struct trip_progress {
@@ -18,7 +19,7 @@ struct trip_progress {
     uint64_t in_flight_bytes; /* sent, and not among acked_bytes */
 };
 
-/* Returns false for a UNIX socket. */
+/* Reads the connection's counters from the kernel. Returns false for a UNIX socket. */
 bool trip_read_progress(int fd, struct trip_progress *ret);
 /* Returns what acked_bytes will be when all that was written so far has arrived, or 0. */
 uint64_t trip_written_bytes(int fd);

@@ -4,7 +4,7 @@
 
 #include "coordd/rpc/internal.h"
 
-/* The caller sets the first group, and zeroes the rest. */
+/* The caller sets the first group of fields, and zeroes the rest. */
 struct rpc_call {
     const char *method, *cell_key; /* constants */
     const char *cell; /* the value of that metadata; borrowed until the start. NULL: none */
@@ -19,14 +19,16 @@ struct rpc_call {
     grpc_slice details, answer;
 };
 
-/* Takes the channel over. `tag` comes out of the queue when the call has ended. */
+/* Starts the call, and takes the channel over. `tag` comes out of the queue when the call has
+ * ended. */
 void rpc_call_start(struct rpc_call *c, grpc_channel *channel, grpc_completion_queue *queue,
                     struct rpc_tag *tag);
-/* Once, after that. False unless it was answered. *ret is borrowed until the release. */
+/* Returns whether the call was answered. Call this once, after the tag has come out of the queue.
+ * *ret is borrowed until rpc_call_release. */
 bool rpc_call_finish(struct rpc_call *c, struct slice *ret, char *why, size_t why_bytes);
 void rpc_call_release(struct rpc_call *c);
 
-/* What gRPC says only in the text of a status. */
+/* Facts about a failure that gRPC gives only in the text of a status. */
 struct rpc_failure {
     bool unconnected; /* the request was not sent */
     bool refused;     /* nobody listens at the address */

@@ -107,7 +107,8 @@ static struct port_cell *find_by_name(struct port *port, grpc_slice name)
     return any ? port->cells : NULL;
 }
 
-/* Clients go on to the other servers, which may still have it. */
+/* Refuses a call for a default cell that this server lacks. The status makes clients go on to the
+ * other servers, which may still have it. */
 static void refuse_default(struct port *port, grpc_call *call)
 {
     char text[RPC_WHY_BYTES];
@@ -118,7 +119,8 @@ static void refuse_default(struct port *port, grpc_call *call)
     port_refuse_call(port, call, GRPC_STATUS_UNAVAILABLE, text);
 }
 
-/* The caller's words are not repeated: they may be any bytes. */
+/* Refuses a call for an unknown cell. The message does not repeat the caller's name or id, which
+ * may be any bytes. */
 static void refuse_unknown(struct port *port, grpc_call *call, bool by_id)
 {
     char names[NAMES_BYTES] = "", text[REFUSAL_BYTES];

@@ -15,8 +15,8 @@
 enum {
     REDIAL_MS_MIN = 50,
     REDIAL_MS_MAX = 200,
-    STABLE_MS = 1000,          /* the break of a link that stood this long is news */
-    REDIAL_REJECTED_MS = 2000, /* a wrong cell does not mend itself quickly */
+    STABLE_MS = 1000,          /* the break of a link that stood this long is logged again */
+    REDIAL_REJECTED_MS = 2000, /* a wrong cell is not corrected quickly */
 };
 
 static void wake(void *port)
@@ -24,14 +24,14 @@ static void wake(void *port)
     port_wake(port);
 }
 
-/* With a NULL `tls` the link is plain. */
+/* Starts to connect to the peer. With a NULL `tls` the link is plain. */
 static void begin_dial(struct peer *p, struct tls *tls)
 {
     p->dial =
         tls_dial_begin(tls, &p->dialled, cell_seat(&p->rpc->members, p->id), wake, p->rpc->port);
 }
 
-/* Once for each new reason. */
+/* Reports a note about the peer, unless it repeats the last one. */
 static void peer_note(struct peer *p, enum rpc_note note, const char *text)
 {
     char line[RPC_LINK_NOTE_BYTES];
@@ -48,7 +48,7 @@ static void link_on_greeted(struct rpc_tag *tag, bool ok)
     struct peer *p = l->peer;
     l->tags_out--;
     if (ok && !l->ended && !l->broken && p->link == l) {
-        /* A refusal has no metadata, and its status comes right behind. */
+        /* A refusal has no metadata, and its status follows at once. */
         if (greeting_is_from(l->rpc, &l->metadata, p->id)) {
             resolver_confirm(p->resolver);
             p->unresolved = false;
@@ -65,7 +65,8 @@ static bool is_refused(const char *details)
     return rpc_failure_of(details).refused || strstr(details, CELL_DOWN_TEXT) != NULL;
 }
 
-/* Then a rejected call back is the other side of a mismatch that is logged already. */
+/* Returns whether this server has recently refused a caller. If so, a rejected call back is the
+ * other side of a mismatch that is logged already. */
 static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
 {
     for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
@@ -75,9 +76,9 @@ static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
     return false;
 }
 
-/* A dialled link that counted has ended: when is the next attempt, and what is
- * told? After a link that outlasted the longest pause the next one is made at once, because any
- * pause costs a leader its followers. One that breaks sooner waits longer each time. */
+/* Schedules the next attempt and reports the loss, after a dialled link has ended or failed. If the
+ * link outlasted the longest pause, the next attempt is made at once, because any pause costs a
+ * leader its followers. After links that break sooner, the pause grows each time. */
 static void peer_lost(struct peer *p, const struct link *l, const char *details)
 {
     int64_t now_ns = rpc_now_ns();
@@ -133,7 +134,7 @@ static void link_on_dialled_end(struct rpc_tag *tag, bool ok)
     link_free_if_done(l);
 }
 
-/* NULL if no address of the member is known yet. */
+/* Returns the address for the next attempt, or NULL if none is known yet. */
 static const struct address *peer_resolve(struct peer *p, int64_t now_ns)
 {
     const char *error = resolver_refresh(p->resolver, now_ns);
@@ -204,7 +205,7 @@ bool peer_continue_dial(struct peer *p)
         grpc_channel_destroy(r.channel);
         r.outcome = TLS_DIAL_UNTRUSTED;
     }
-    /* A peer that is just stopping also fails one handshake. */
+    /* One failed handshake does not show that the peer lacks TLS: it may just be stopping. */
     bool lacks_tls =
         r.outcome == TLS_DIAL_NO_TLS && !may_be_plain && p->backoff_ms == REDIAL_MS_MAX;
     if (r.outcome == TLS_DIAL_UNTRUSTED || lacks_tls)

@@ -9,7 +9,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/validity.h"
 
-/* The streams of one certificate are neighbours, so a report skips them in one step. */
+/* Orders entries by their certificate's end. The streams of one certificate are neighbours, so a
+ * report skips them in one step. */
 static int by_end(const void *key, const struct avl_node *node)
 {
     const struct expiry *a = key, *b = container_of(node, struct expiry, by_end);

@@ -5,7 +5,7 @@
 #include "coordd/contract/config.h"
 #include "coordd/net/shim/connection.h"
 
-/* A report looks at so many different certificates, and ignores those that end later. */
+/* A report examines this many different certificates, and ignores those that end later. */
 enum { EXPIRY_EXAMINED_MAX = 4096 };
 
 /* One stream's entry. */

@@ -24,7 +24,8 @@ bool rpc_is_linked(struct rpc *rpc, uint32_t id)
     return p != NULL && p->link != NULL && p->link->up;
 }
 
-/* An entry is reused once a guest's link has ended. NULL if the table is full. */
+/* Adds a peer, or returns NULL if the table is full. A guest's entry is reused once its link has
+ * ended. */
 static struct peer *peer_add(struct rpc *rpc, uint32_t id)
 {
     struct peer *p = rpc->peers, *end = rpc->peers + rpc->peers_count;
@@ -84,7 +85,8 @@ static void peer_abandon_link(struct peer *p)
     p->link = NULL;
 }
 
-/* "": do not dial. A link that is up stays: the member moves when it is restarted. */
+/* Sets the address to dial; with "" the peer is not dialled. A link that is up stays, because the
+ * member moves only when it is restarted. */
 static void peer_set_address(struct peer *p, const char *text)
 {
     struct address address;

@@ -42,9 +42,12 @@ static bool is_behind(const struct port *port)
     return port->backlog != NULL || !list_empty(&port->streams_dirty);
 }
 
-/* False if the members have waited for a slice. A round reaches the clients' input if there is any,
- * because the leader begins a slot after a round without new commands. So neither completed writes
- * nor a socket that brings no completion end it. */
+/* Serves completions in the order in which gRPC hands them over. Returns false if the members'
+ * sockets have not been looked at for a slice.
+ *
+ * A round must reach the clients' input if there is any, because the leader begins a slot after a
+ * round without new commands. So neither completed writes nor a socket that brings no completion
+ * end the round. */
 static bool serve_in_order(struct port *port, int64_t wait_ns)
 {
     for (int i = 0; i < RPC_ROUND_EVENTS_MAX; wait_ns = 0) {
@@ -75,8 +78,9 @@ static void postpone(struct port *port, struct rpc_tag *tag)
     port->backlog_last = tag;
 }
 
-/* gRPC handles one socket in each call, and a socket may bring no completion. So one call without
- * a completion does not show that all members were read. */
+/* Serves the members' completions, and moves those of clients to the backlog. gRPC handles one
+ * socket in each call, and a socket may bring no completion. So one call without a completion does
+ * not show that all members were read. */
 static void serve_members(struct port *port)
 {
     port->intake.members_only = true;
@@ -117,7 +121,7 @@ void rpc_flush_peers(struct rpc *rpc)
 
 void port_flush(struct port *port)
 {
-    rpc_links_flush(port); /* peers first: their disks are what clients wait for */
+    rpc_links_flush(port); /* peers first, because clients wait for the peers' disks */
     rpc_streams_flush(port);
     rpc_streams_receive(port);
 }
@@ -132,7 +136,8 @@ static void tell_shortage(struct port *port)
             "closed; raise the limit with `ulimit -n` or LimitNOFILE");
 }
 
-/* True if an event was emitted. Lowers *until_ns to the next time at which a link needs a round. */
+/* Serves the links whose timers are due, and returns true if an event was emitted. Lowers *until_ns
+ * to the next time at which a link needs a round. */
 static bool serve_due_links(struct port *port, int64_t now_ns, int64_t *until_ns)
 {
     bool told = false;
@@ -144,7 +149,7 @@ static bool serve_due_links(struct port *port, int64_t now_ns, int64_t *until_ns
         *until_ns = ns_min(*until_ns, rpc_links_wake_at_ns(rpc));
         if (rpc->forwarding.wake_at_ns <= now_ns) {
             forward_serve_due(rpc, now_ns);
-            told = true; /* of a call that is served here instead */
+            told = true; /* a forwarded call may be served here instead */
         }
         if (rpc->forwarding.wake_at_ns < *until_ns)
             *until_ns = rpc->forwarding.wake_at_ns;
@@ -159,7 +164,8 @@ void port_poll(struct port *port, int64_t deadline_ns)
     port_reap(port);
     bool told = serve_due_links(port, now_ns, &deadline_ns);
     rpc_streams_end_lingering(port, now_ns);
-    /* What was queued since the last round; the deadline is from before. */
+    /* Events about what was queued since the last round end the wait, because the deadline was
+     * computed before them. */
     told |= rpc_streams_tell_lagging(port);
     port_flush(port);
     rpc_links_resume_due(port, now_ns);

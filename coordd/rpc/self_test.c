@@ -1,4 +1,4 @@
-/* self_test.c - proves at the start that this gRPC behaves as the server needs.
+/* self_test.c - checks at the start that this gRPC behaves as the server needs.
  *
  * The server relies on behaviour that gRPC does not document (decision 36). Without it
  * TLS would be bypassed, or calls would have no principal. So one call is made between a server
@@ -24,11 +24,12 @@ struct self_test {
     grpc_call_details details;
     grpc_metadata_array metadata;
     const struct connection *connection; /* held */
-    unsigned pending;                    /* operations */
-    bool failed;                         /* one of them */
+    unsigned pending;                    /* operations that have not completed */
+    bool failed;                         /* an operation has failed */
 };
 
-/* False if they do not all succeed in time, or the connection is not closed when it should be. */
+/* Waits for the pending operations. Returns false if they do not all succeed in time, or if the
+ * connection is not closed when it should be. */
 static bool finish_operations(struct self_test *t, bool until_closed)
 {
     int64_t until_ns = rpc_now_ns() + ms_to_ns(PATIENCE_MS);
@@ -86,7 +87,7 @@ static bool closes_the_socket(struct self_test *t)
     return finish_operations(t, true);
 }
 
-/* What gRPC fails to do, or NULL. */
+/* Returns what gRPC fails to do, or NULL if it passes. */
 static const char *find_error(struct self_test *t)
 {
     const grpc_op greet = {.op = GRPC_OP_SEND_INITIAL_METADATA};

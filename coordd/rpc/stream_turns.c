@@ -7,9 +7,9 @@
 /* While others wait, a turn takes no further large message once it has this much. */
 enum { TURN_ENOUGH_BYTES = 128 * 1024 };
 
-/* Only a session can wait, because its KeepAlives show that the server lives. A call without a
- * session would take the server for silent. A relay's stream has the pings of all its clients. A
- * Byzantine cell's client needs four members' answers at the same time. */
+/* Only a session's stream takes turns, because its KeepAlives show that the server lives. A call
+ * without a session would take the server for silent. A relay's stream has the pings of all its
+ * clients. A Byzantine cell's client needs four members' answers at the same time. */
 void stream_turns_init(struct stream_turns *t, struct rpc *rpc, enum replica_stream_kind kind,
                        const struct connection *from)
 {
@@ -90,8 +90,8 @@ void stream_turns_skip(struct stream_turns *t, struct buffer *queue)
     turns_withdraw(&t->rpc->port->turns, &t->turn);
 }
 
-/* A leader that steps down ends all its streams, and must not flood the line with their messages.
- * To a client, dropping them is a connection that broke a little earlier. */
+/* If many streams wait, the messages are dropped: a leader that steps down ends all its streams,
+ * and must not flood the line. To a client, that is a connection that broke a little earlier. */
 void stream_turns_finish(struct stream_turns *t, struct buffer *queue)
 {
     if (t->rpc->port->turns.waiting_count <= TURNS_COUNT_MIN)

@@ -29,7 +29,7 @@ void stream_turns_clear(struct stream_turns *t);
 bool stream_turns_keep(struct stream_turns *t, const struct blob *message);
 /* Begins the turn that turns_next has returned, and appends its messages to *queue. */
 void stream_turns_begin(struct stream_turns *t, struct buffer *queue);
-/* Call it when gRPC has written all that the stream's turn had added to its queue. */
+/* Call this when gRPC has written all that the stream's turn had added to its queue. */
 void stream_turns_written(struct stream_turns *t);
 /* Appends all waiting messages to *queue, without a turn. */
 void stream_turns_skip(struct stream_turns *t, struct buffer *queue);

@@ -30,11 +30,12 @@ struct tls_dial_result {
 
 struct tls_dial;
 
-/* `to` is an IP address. `member` 0: any. `wake` may be NULL; it is called from any thread when
- * the attempt is done. With a NULL `tls` the connection is plain. */
+/* Starts an attempt to connect to the IP address `to`. If `member` is 0, any member may answer.
+ * With a NULL `tls` the connection is plain. `wake`, unless NULL, is called from any thread when
+ * the attempt is done. */
 struct tls_dial *tls_dial_begin(struct tls *tls, const struct address *to, uint32_t member,
                                 void (*wake)(void *context), void *context);
-/* The same for forwarded calls. */
+/* Like tls_dial_begin, but for a connection that carries forwarded calls. */
 struct tls_dial *tls_dial_carrier(struct tls *tls, const struct address *to, uint32_t member);
 bool tls_dial_is_done(const struct tls_dial *d);
 /* Waits for the attempt, and frees it. */

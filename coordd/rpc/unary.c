@@ -38,7 +38,7 @@ static void call_ended(struct rpc_tag *tag, bool ok)
         destroy(u);
 }
 
-/* Takes the channel over; NULL: one without TLS. */
+/* Starts the call, and takes the channel over. If that is NULL, a channel without TLS is made. */
 static void start_call(struct unary *u, grpc_channel *channel)
 {
     struct port *port = u->cell->port;
@@ -74,7 +74,8 @@ struct unary *unary_begin(struct port_cell *cell, const struct address *to, uint
     return u;
 }
 
-/* With `tls = allow` it goes on in plain, as a link does (dialling.c). */
+/* Continues after the dial. With `tls = allow`, a failed handshake is followed by a plain call, as
+ * for a link (dialling.c). */
 static void end_dial(struct unary *u)
 {
     struct tls_dial_result r = tls_dial_end(u->dial);

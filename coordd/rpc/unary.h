@@ -16,16 +16,16 @@ struct unary_result {
     bool refused;        /* nobody listens */
     bool is_unknown;     /* the server has the cell, but not the method */
     struct slice answer; /* borrowed until unary_free */
-    const char *why;     /* likewise; if it was not answered */
+    const char *why;     /* why it was not answered; borrowed likewise */
 };
 
-/* Calls the same cell at an IP address. With TLS the server must have the certificate of `seat`, or
- * for 0 of any. `method` is a constant; `request` is copied. */
+/* Starts a call to the same cell at an IP address. With TLS the server must have the certificate of
+ * `seat`, or of any seat if that is 0. `method` is a constant; `request` is copied. */
 struct unary *unary_begin(struct port_cell *cell, const struct address *to, uint32_t seat,
                           const char *method, struct slice request);
-/* After each port_poll. True once the call has ended. */
+/* Returns true once the call has ended. Call it after each port_poll. */
 bool unary_poll(struct unary *u, struct unary_result *ret);
-/* Cancels it if need be; before port_stop. Accepts NULL. */
+/* Frees the call, and cancels it if necessary. Call this before port_stop. Accepts NULL. */
 void unary_free(struct unary *u);
 
 /* ---- answering (unary_server.c) ---- */
@@ -33,7 +33,7 @@ void unary_free(struct unary *u);
 #define SEAT_METHOD    "/coord.v1.Replica/Seat"
 #define EXECUTE_METHOD "/coord.v1.Coord/Execute"
 
-/* The second reaches its handler only while the cell has no rpc. */
+/* UNARY_EXECUTE reaches its handler only while the cell has no rpc. */
 enum unary_method { UNARY_SEAT, UNARY_EXECUTE, UNARY_METHODS_COUNT };
 
 struct unary_request {
@@ -41,10 +41,11 @@ struct unary_request {
     bool of_operator; /* the caller has a member's certificate, or needs none */
 };
 
-/* Appends the answer to `bytes`. False: the call is refused with the text of port_cell_explain. */
+/* Answers a request by appending to `bytes`. If it returns false, the call is refused with the text
+ * of port_cell_explain. */
 typedef bool unary_handler(void *context, const struct unary_request *request,
                            struct buffer *bytes);
-/* `handler` may be NULL. */
+/* Sets the cell's handler for a method. `handler` may be NULL. */
 void unary_serve(struct port_cell *cell, enum unary_method method, unary_handler *handler,
                  void *context);
 

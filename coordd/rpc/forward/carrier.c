@@ -11,11 +11,12 @@
 
 enum {
     IDLE_MS = 5000,
-    REDIAL_MS = 100,  /* after a failure, calls are declined for so long */
+    REDIAL_MS = 100,  /* after a failure, calls are declined for this long */
     DIAL_LOOK_MS = 1, /* between two looks at a dial */
 };
 
-/* gRPC shuts a socket down when it gives the connection up, and closes it with the last call. */
+/* Returns whether gRPC has given the connection up. gRPC shuts the socket down then, but closes it
+ * only with the last call. */
 static bool has_ended(const struct connection *c)
 {
     struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
@@ -46,7 +47,8 @@ static struct carrier *find_or_add(struct list *all, uint32_t member, bool secur
     return c;
 }
 
-/* The member may have dialled the link, and then its name has not been looked up yet. */
+/* Starts to connect a carrier. The member's name may have to be looked up first, because the member
+ * may have dialled the link itself. */
 static void dial(struct rpc *rpc, struct carrier *c, int64_t now_ns)
 {
     struct peer *to = peer_find(rpc, c->member);

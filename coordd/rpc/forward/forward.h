@@ -14,15 +14,16 @@
 #include "coordd/rpc/link.h"
 
 enum {
-    /* Calls that one process forwards at a time; further ones are redirected. They fit into one
-     * connection. */
+    /* The most calls that one process forwards at a time; further ones are redirected. That many
+     * fit into one connection. */
     FORWARD_CALLS_MAX = 32000,
-    /* Messages that wait for their receivers. At the bound, the calls that have waited longest end
-     * with RESOURCE_EXHAUSTED. */
+    /* The limit on messages that wait for their receivers. At this limit, the calls that have
+     * waited longest end with RESOURCE_EXHAUSTED. */
     FORWARD_BYTES_MAX = 64 * 1024 * 1024,
     FORWARD_SMALL_BYTES = 1024, /* a smaller message, such as a KeepAlive, is not counted */
-    /* A client's certificates travel as metadata, and the target closes the whole connection when
-     * that exceeds its limit. The rest is for the other keys. A larger chain is not forwarded. */
+    /* The largest certificate chain that is forwarded. A chain travels as metadata, and the target
+     * closes the whole connection when that exceeds its limit. The difference is room for the other
+     * keys. */
     FORWARD_CHAIN_BYTES_MAX = RPC_METADATA_BYTES_MAX - 851,
     FORWARD_PING_MS = 1000,
     FORWARD_TIMEOUT_MS = RPC_UNREAD_MS_MAX + 1000, /* the target reads a carrier as a client */
@@ -36,14 +37,15 @@ struct client_method {
     enum replica_stream_kind kind;
 };
 
-/* A carrier has TLS exactly if its clients have. So no name travels without proof, and the target
- * applies its own `tls` setting to anonymous clients. */
+/* A connection to another member that carries forwarded calls. It has TLS exactly if its clients
+ * have. So no name travels without proof, and the target applies its own `tls` setting to anonymous
+ * clients. */
 struct carrier {
     struct list place; /* in rpc->forwarding.carriers */
     uint32_t member;
     bool secure;
     bool is_used_up;                     /* it has no stream ids left, and ends with its calls */
-    bool connects;                       /* calls wait for the outcome */
+    bool connects;                       /* a dial is under way, and calls wait for its outcome */
     struct tls_dial *dial;               /* owned, while it connects */
     grpc_channel *channel;               /* owned; NULL unless it has connected */
     const struct connection *connection; /* held with `channel` */
@@ -68,7 +70,7 @@ struct passage {
     const struct connection *from; /* held */
     bool for_leader;
     struct list place, due; /* in those lists of rpc->forwarding; `due` may be alone */
-    int64_t due_ns;         /* when it is started or, if it has been, ended */
+    int64_t due_ns;         /* when the call is to be started or, once started, ended */
 
     grpc_call *client, *target; /* owned; `target` is NULL until the start */
     struct flow up, down;
@@ -81,10 +83,10 @@ struct passage {
     grpc_slice details;
 };
 
-/* target.c. Takes over a client's call, which may have the metadata coord-forward. */
+/* Takes over a client's call, which may have the metadata coord-forward (target.c). */
 void forward_accept(struct rpc *rpc, grpc_call *call, const struct client_method *method,
                     const grpc_metadata_array *metadata, const struct connection *from);
-/* For one slice, when rpc->forwarding.wake_at_ns has come. */
+/* Does the due work for one slice. Call it when rpc->forwarding.wake_at_ns has come. */
 void forward_serve_due(struct rpc *rpc, int64_t now_ns);
 void forward_stop(struct rpc *rpc, const char *text);
 void forward_wake_at(struct rpc *rpc, int64_t at_ns);
@@ -100,7 +102,7 @@ void carriers_tend(struct rpc *rpc, int64_t now_ns);
 void passage_start(struct passage *p);
 void passage_abort(struct passage *p, grpc_status_code status, const char *text);
 
-/* standby.c. Takes over a KeepAlive call with the metadata coord-standby. */
+/* Takes over a KeepAlive call with the metadata coord-standby (standby.c). */
 void standby_accept(struct rpc *rpc, grpc_call *call, const struct connection *from);
 void standbys_tend(struct rpc *rpc, int64_t now_ns);
 
@@ -109,9 +111,9 @@ void origin_describe(struct greeting *g, const struct passage *p);
 /* Takes over the second hop of a call. */
 void origin_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind kind,
                    const grpc_metadata_array *metadata, const struct connection *carrier);
-/* In place of connection_release, for a connection of the kind CONNECTION_FORWARDED. */
+/* Replaces connection_release for a connection of the kind CONNECTION_FORWARDED. */
 void origin_release(struct rpc *rpc, const struct connection *client);
-/* Returns the connection over which such a client's messages leave this server. */
+/* Returns the connection over which a forwarded client's messages leave this server. */
 const struct connection *origin_carrier(const struct connection *client);
 /* Applies new revocations, and stops counting the clients of silent forwarders. */
 void origins_tend(struct rpc *rpc, int64_t now_ns);

@@ -1,4 +1,5 @@
-/* origin.c - who has made a forwarded call. The second hop has none of the client's metadata, but:
+/* origin.c - identifies the client of a forwarded call. The second hop has none of the client's
+ * metadata, but has these keys:
  *
  *   coord-cell, coord-epoch, coord-target   as in greeting.c
  *   coord-client             a number for the client's connection to the forwarder
@@ -75,7 +76,7 @@ const struct connection *origin_carrier(const struct connection *client)
     return container_of((struct connection *)(uintptr_t)client, struct origin, client)->carrier;
 }
 
-/* Refuses the call and returns NULL, unless its client is admitted. */
+/* Admits a forwarded client. If it is not admitted, this refuses the call and returns NULL. */
 static struct origin *origin_new(struct rpc *rpc, grpc_call *call,
                                  const grpc_metadata_array *metadata,
                                  const struct connection *carrier)
@@ -139,7 +140,8 @@ void origin_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind ki
     origin_release(rpc, client);
 }
 
-/* The clients of a hung forwarder come again through another, and need their quota there. */
+/* Applies new revocations, and stops counting the clients of a silent forwarder. Those clients come
+ * again through another forwarder, and need their quota then. */
 static void review(struct rpc *rpc, int64_t now_ns)
 {
     struct forwarding *f = &rpc->forwarding;

@@ -15,7 +15,8 @@ static void start(struct passage *p, grpc_call *call, const grpc_op *ops, size_t
     rpc_start_batch(call, ops, count, tag);
 }
 
-/* An Execute gets its initial metadata with the answer, and a stream at the start. */
+/* Starts an operation on the client's call, together with the initial metadata if that is still
+ * unsent. An Execute gets its initial metadata with the answer, and a stream at the start. */
 static void tell_client(struct passage *p, grpc_op op, struct rpc_tag *tag)
 {
     const grpc_op ops[] = {op, {.op = GRPC_OP_SEND_INITIAL_METADATA}};
@@ -39,7 +40,8 @@ void passage_abort(struct passage *p, grpc_status_code status, const char *text)
     (void)grpc_call_cancel(p->target, NULL);
 }
 
-/* Ends each completion. */
+/* Every completion ends here. It passes the target's status on when that is due, and frees the
+ * passage after the last completion. */
 static void settle(struct passage *p)
 {
     if (p->target_ended && !p->over && !p->down.reading && !p->down.writing) {
@@ -149,8 +151,9 @@ static void on_client_end(struct rpc_tag *tag, bool ok)
     settle(p);
 }
 
-/* HTTP/2 has 2^30 stream ids. gRPC then keeps the connection open, and fails each further call
- * before it is sent. Only this text tells that from other failures. */
+/* Marks the carrier as used up if it has run out of HTTP/2's 2^30 stream ids. gRPC then keeps the
+ * connection open, and fails each further call before it is sent. Only the status text
+ * distinguishes that from other failures. */
 static void check_stream_ids(struct passage *p)
 {
     if (p->status != GRPC_STATUS_UNAVAILABLE || !rpc_slice_is(p->details, "Stream IDs exhausted"))

@@ -7,8 +7,9 @@
 #include "libcoord/base/units.h"
 
 enum {
-    /* Of each limit on connections. The gap keeps a standby from displacing the others, and a
-     * principal's share (tally.h) is never used up at the second. */
+    /* Standbys are admitted up to ADMITTED_EIGHTHS of each limit on connections, and kept up to
+     * KEPT_EIGHTHS. The gap keeps a standby from displacing the others, and a principal's share
+     * (tally.h) is never used up at KEPT_EIGHTHS. */
     ADMITTED_EIGHTHS = 4,
     KEPT_EIGHTHS = 5,
     TEND_MS = 250,
@@ -58,7 +59,8 @@ static void make_room(struct rpc *rpc, int64_t now_ns)
     f->reviewed_count = clients_count;
 }
 
-/* The next leader may have a long queue of handshakes, and a carrier must not wait in it. */
+/* Opens carriers to all members in advance. The next leader may have a long queue of handshakes,
+ * and a carrier must not wait in it. */
 static void warm_carriers(struct rpc *rpc, bool secure)
 {
     for (const struct peer *to = rpc->peers; to < rpc->peers + rpc->peers_count; to++)

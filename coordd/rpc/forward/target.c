@@ -13,7 +13,7 @@
 #include "libcoord/base/units.h"
 
 enum {
-    NEW_LEADER_MS = 1000, /* so long a new leader gets calls although it has shown no quorum */
+    NEW_LEADER_MS = 1000, /* a new leader gets calls for this long before it shows a quorum */
     LAST_ANSWER_MS = 100, /* for an Execute at a former leader, which may have handed over */
 };
 
@@ -67,7 +67,8 @@ static bool is_leader(const struct rpc *rpc, uint32_t member)
            (rpc->serving || rpc_now_ns() - f->leader_since_ns < ms_to_ns(NEW_LEADER_MS));
 }
 
-/* NULL if the call can be forwarded; it is then counted for its principal. */
+/* Returns why the call cannot be forwarded, or NULL if it can. An admitted call is counted for its
+ * principal. */
 static const char *admit(const struct passage *p, uint32_t member)
 {
     struct rpc *rpc = p->rpc;

@@ -70,7 +70,7 @@ static void remove_piece(struct outboxes *all, struct outbox *o, struct piece *p
     free(p);
 }
 
-/* The outbox has a piece. */
+/* Appends a copy of `bytes` to the outbox, which must already have a piece. */
 static void put_own(struct outboxes *all, struct outbox *o, struct slice bytes)
 {
     struct piece *p = container_of(o->pieces.previous, struct piece, place);

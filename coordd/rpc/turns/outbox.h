@@ -20,7 +20,7 @@
 /* Below this, messages are kept as they come, which saves a comparison and a copy. */
 enum { OUTBOXES_UNSHARED_BYTES = 4 * 1024 * 1024 };
 
-/* What all outboxes of a server share. Zeros are an empty one. */
+/* The state that all outboxes of a server share. It begins zeroed. */
 struct outboxes {
     struct avl values;     /* owned, by content */
     uint64_t stored_bytes; /* the caller bounds it */
@@ -28,7 +28,7 @@ struct outboxes {
 
 struct outbox {
     struct list pieces; /* owned */
-    size_t bytes;       /* of its messages; the caller bounds it */
+    size_t bytes;       /* the size of its messages; the caller bounds it */
 };
 
 void outbox_init(struct outbox *o);
@@ -36,7 +36,7 @@ void outbox_clear(struct outboxes *all, struct outbox *o);
 
 /* Returns whether `message` must go through the outbox, and not directly to its stream. */
 bool outbox_wants(const struct outbox *o, const struct blob *message);
-/* May keep a reference to `message`, which the outbox must want. */
+/* Adds a message for which outbox_wants is true. It may keep a reference to the message. */
 void outbox_put(struct outboxes *all, struct outbox *o, struct blob *message);
 /* Appends messages to *out until it has taken `enough_bytes` and the next one is large. Returns
  * the number of bytes. */
