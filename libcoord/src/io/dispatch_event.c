@@ -1,9 +1,8 @@
-/* dispatch_event.c - events of watches that wait to be told, of which there is a bound.
+/* dispatch_event.c - queues the events of watches for their callbacks, and bounds that queue.
  *
- * Of each watch at most WATCH_EVENTS_QUEUED_MAX wait. At the bound a new event takes the
- * place of one that it makes old: the same aspect of the same node, whose present state the
- * new one tells. If there is none such, or the watch is to be told of each change, all of
- * them become one RESYNC. */
+ * At most WATCH_EVENTS_QUEUED_MAX events of each watch are queued. At that bound, a new event
+ * replaces an older one about the same aspect of the same node. If there is no such event, or the
+ * watch wants every change, all its queued events become one RESYNC. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +11,7 @@
 
 enum aspect { ASPECT_NODE, ASPECT_LOCK, ASPECT_CHILD, ASPECT_ALL };
 
-/* What of a node an event tells. */
+/* Returns the aspect of a node that the event describes. */
 static enum aspect aspect_of(const struct dispatch_item *i)
 {
     if ((int)i->event.kind == DISPATCH_EVENT_BEGIN)
@@ -35,15 +34,16 @@ static enum aspect aspect_of(const struct dispatch_item *i)
     return ASPECT_NODE;
 }
 
-/* A watch of content and locks gets no LOCK_FREE for a deleted node: DELETED stands for both. */
+/* True if `old` is a deletion that `last` must not replace. A watch of content and locks gets no
+ * LOCK_FREE for a deleted node, so DELETED stands for both. */
 static bool tells_more(const struct dispatch_item *old, const struct dispatch_item *last)
 {
     return old->event.kind == COORD_EVENT_DELETED && last->event.kind != COORD_EVENT_DELETED &&
            (old->watch->what & COORD_WATCH_LOCK) != 0;
 }
 
-/* Takes out an event of the same watch that tells of the same, and so nothing that `last`
- * does not tell better. NULL: there is none. */
+/* Removes from the queue, and returns, an event of the same watch that `last` makes obsolete.
+ * Returns NULL if there is none. */
 static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispatch_item *last)
 {
     enum aspect aspect = aspect_of(last);
@@ -58,7 +58,8 @@ static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispat
     return NULL;
 }
 
-/* An empty one does not show in the message. */
+/* True if the event carries the node's value. An empty value is absent from the message, so the
+ * Stat must show it. */
 static bool has_value(const struct coord_watch *w, const Coord__V1__Event *event)
 {
     const Coord__V1__Stat *stat = event->stat;
@@ -86,10 +87,10 @@ static void become_resync(struct dispatch *d, struct coord_watch *w, uint64_t re
     }
     CHECK(oldest != NULL);
     w->queued_count = 1;
-    w->resynced = revision; /* others of that revision may be behind it */
+    w->resynced = revision; /* more events of that revision may follow */
     oldest->event = (coord_event){.size = sizeof oldest->event,
                                   .kind = COORD_EVENT_RESYNC,
-                                  .path = w->path, /* which lives as long as this item */
+                                  .path = w->path, /* the watch outlives this item */
                                   .revision = revision};
 }
 
@@ -116,7 +117,8 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
     return i;
 }
 
-/* True: there is room for `last`. False: a queued event covers it. d->mutex is held. */
+/* Makes room in the queue for `last`. Returns false if a queued event covers it instead. The caller
+ * holds d->mutex. */
 static bool make_room(struct dispatch *d, struct dispatch_item *last, struct list *dropped)
 {
     struct coord_watch *w = last->watch;

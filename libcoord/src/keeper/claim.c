@@ -6,7 +6,7 @@
 
 enum {
     RESIGN_MS = 3000,
-    SHORT_TERM_MS = 1000, /* the pause before the next campaign grows while terms end so soon */
+    SHORT_TERM_MS = 1000, /* while terms are shorter, the pause before a campaign grows */
 };
 
 struct claim {
@@ -19,7 +19,7 @@ struct claim {
     int64_t deadline_ns;
 };
 
-/* A wrong argument must not wait for a cell. */
+/* Checks the arguments first, so that a wrong one is reported without waiting for a cell. */
 static coord_error claim_check(const struct claim *claim)
 {
     coord_error e = keeper_check(claim->keeper);
@@ -64,7 +64,7 @@ static coord_error claim_ask(const struct claim *claim, coord_session *s, coord_
                     op_lock_paths(&c, s, &claim->path, 1, &options, claim->is_try ? 0 : left_ms));
 }
 
-/* The lock takes over the loan of its session. */
+/* Borrows a session and asks for the lock once. The lock takes over the loan of that session. */
 static coord_error claim_attempt(const struct claim *claim, coord_lock **ret_lock)
 {
     coord_session *session = NULL;
@@ -135,7 +135,7 @@ coord_error coord_keeper_lock(coord_keeper *keeper, const char *path,
 /* Resigns after work that has ended without a loss, and returns the result of coord_lead. */
 static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome, int64_t began_ns)
 {
-    char detail[DETAIL_BYTES]; /* the release overwrites the thread's */
+    char detail[DETAIL_BYTES]; /* the release overwrites the thread's detail */
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
     bool is_stopped = keeper_refusal(k) != COORD_OK;
     if (is_stopped && work_was_interrupted(lock, outcome, began_ns))
@@ -147,8 +147,8 @@ static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome
     return is_stopped ? keeper_refusal(k) : COORD_OK;
 }
 
-/* The thread's error detail may be that of another call than the one whose error the work returns.
- */
+/* Reports a lost leadership. It names the work's error but not the thread's error detail, which may
+ * come from a different call. */
 static coord_error fail_as_lost(coord_error outcome)
 {
     if (outcome == COORD_OK)

@@ -27,7 +27,8 @@ void keeper_close_session(coord_keeper *k, coord_session *s)
     close_in_background(k, s, on_closed);
 }
 
-/* The application's close and that of a lingering session both need the client. */
+/* Closes an owned client after the last close that needs it: the application's, or that of a
+ * lingering session. */
 static void closer_done(coord_keeper *k)
 {
     if (atomic_fetch_sub(&k->closers_count, 1) == 1 && k->owns_client)
@@ -52,7 +53,7 @@ void keeper_loans_ended(coord_keeper *k)
         pthread_mutex_unlock(&k->ending->mutex);
         return;
     }
-    char detail[DETAIL_BYTES]; /* the borrower may not have read it yet */
+    char detail[DETAIL_BYTES]; /* saved, because the borrower may not have read it yet */
     (void)snprintf(detail, sizeof detail, "%s", coord_error_detail());
     close_in_background(k, k->ending, on_lingering_closed);
     k->ending = NULL;
@@ -130,7 +131,8 @@ static coord_error close_keeper(struct call *c, coord_keeper *k, int64_t deadlin
     return current != NULL ? call_until(c, has_no_loan) : COORD_OK;
 }
 
-/* The close of a session waits neither for a report, nor for anything if the session lingers. */
+/* Waits for a running callback of the application. Closing the session does not do that for a
+ * report, nor for any callback if the session lingers. */
 static void await_callback(coord_keeper *k)
 {
     UNCANCELLABLE;

@@ -3,7 +3,8 @@
 #include "libcoord/src/keeper/task.h"
 #include "libcoord/src/ops/folder.h"
 
-/* The task may be freed afterwards, unless this is called from a task_take. */
+/* Shows the copy to the application if it is new. The task may be freed afterwards, unless this is
+ * called from a task_take. */
 static void show(coord_task *t, struct folder *f)
 {
     const coord_view view = folder_view(f);
@@ -27,7 +28,8 @@ static bool follow(coord_task *t, struct folder *f)
     return state != FOLDER_NEEDS_READ;
 }
 
-/* The callback queue keeps the watch, and with it the copy, until this returns. */
+/* Handles an event of the watch. The callback queue keeps the watch, and with it the copy, until
+ * this returns. */
 static void on_change(void *context, const coord_event *event)
 {
     (void)event;

@@ -86,7 +86,7 @@ int64_t keeper_next_pause_ms(int64_t *pause_ms)
 static coord_done_callback on_done, on_probed;
 static coord_session_callback on_state;
 
-/* Refused only if the client is closing. */
+/* Starts a pause before the next attempt. That call is refused only if the client is closing. */
 static void retry_later(coord_keeper *k)
 {
     struct call *c = call_new(on_done, k);
@@ -113,7 +113,7 @@ static void proceed(coord_keeper *k)
         keeper_close_session(k, k->next);
         k->next = NULL;
     }
-    CHECK(k->next == NULL || k->current != NULL); /* the first one is handed out at once */
+    CHECK(k->next == NULL || k->current != NULL); /* the first session is handed out at once */
     coord_session_options o = k->options;
     o.callback = on_state;
     o.on_loss = on_loss;
@@ -148,7 +148,8 @@ static void hand_out(coord_keeper *k)
     keeper_close_session(k, previous);
 }
 
-/* After each call; ends its reference. The mutex is held. */
+/* Decides the next step after each call, and releases that call's reference. The caller holds the
+ * mutex, and this releases it. */
 static void go_on(coord_keeper *k, bool previous_is_gone, coord_error error, const char *detail)
 {
     if (k->closed || dispatch_is_stopped(&k->client->dispatch)) {
@@ -168,7 +169,7 @@ static void go_on(coord_keeper *k, bool previous_is_gone, coord_error error, con
     keeper_leave(k);
 }
 
-/* Of an open, or of a pause. */
+/* Takes the result of an open, or the end of a pause. */
 static void on_done(void *context, const coord_result *result)
 {
     coord_keeper *k = context;

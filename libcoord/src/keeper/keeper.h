@@ -17,13 +17,14 @@ struct keeper_reports {
     bool is_queued;                 /* further reports are dropped meanwhile */
     coord_retry_callback *callback; /* NULL stands for stderr */
     void *context;
-    /* Only the callback queue uses these two, and it needs no mutex for them. */
+    /* Only the callback queue uses these two fields, so they need no mutex. */
     char printed[DETAIL_BYTES];
     int64_t printed_ns;
 };
 
 struct coord_keeper {
-    atomic_uint references; /* the application's, and one of each call, session, loan and task */
+    /* One for the application, and one for each call, session, loan and task. */
+    atomic_uint references;
     pthread_mutex_t mutex;
     pthread_cond_t changed;        /* signals a new session, a stop, or the end of a callback */
     coord_client *client;          /* counted */
@@ -41,7 +42,7 @@ struct coord_keeper {
 
     /* loan.c */
     atomic_uint loans_count; /* changes only under the mutex */
-    struct task stop;        /* has a reference while it is posted */
+    struct task stop;        /* holds a reference while it is posted */
     atomic_bool stop_posted, stop_wanted;
     bool stopped; /* the session is interrupted, and the waiters are woken */
 
@@ -53,7 +54,7 @@ struct coord_keeper {
     coord_session *ending; /* counted; its close waits for the loans; or NULL */
     bool lingers;          /* the close has returned, so the last loan ends `ending` */
     bool owns_client;
-    atomic_uint closers_count; /* the last of them closes an owned client */
+    atomic_uint closers_count; /* the closes under way; the last one closes an owned client */
     coord_done_callback *close_done;
     void *close_context;
 };
@@ -106,7 +107,8 @@ void keeper_close_session(coord_keeper *k, coord_session *s);
 void keeper_loans_ended(coord_keeper *k);
 /* Queues the report of a failure that is retried. `detail` must not be the thread's own. */
 void keeper_report(coord_keeper *k, coord_error error, const char *detail);
-/* Does the same for the failure of a call on `path`. `detail` may be the thread's own. */
+/* Queues the report of a failed call on `path` that is retried. `detail` may be the thread's
+ * own. */
 void keeper_report_path(coord_keeper *k, coord_error error, const char *path, const char *detail);
 /* Has all tasks set themselves up in the current session. */
 void keeper_tasks_move(coord_keeper *k);

@@ -45,7 +45,8 @@ static coord_error begin_observer(struct call *c, coord_task *t)
     return op_observe(c, on_leader, t, true);
 }
 
-/* The application must not go on believing in a leader that it may no longer see. */
+/* Takes the result of opening the observer. A denial is reported to the application, which must not
+ * go on believing in a leader that it may no longer see. */
 static coord_error take_observer(coord_task *t, const coord_result *result)
 {
     if (result->error == COORD_ERR_PERMISSION) {

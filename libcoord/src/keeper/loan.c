@@ -10,7 +10,7 @@
 #include "libcoord/src/keeper/keeper.h"
 
 enum {
-    NOTICE_MS = 2000,  /* a thread reports so often that its cell is not found */
+    NOTICE_MS = 2000,  /* a waiting thread reports this often that its cell is not found */
     FAREWELL_MS = 400, /* a resignation and a close together take less than a second */
 };
 
@@ -21,7 +21,8 @@ int64_t keeper_farewell_ms(const coord_keeper *k)
 
 /* ---- stopping ---- */
 
-/* A call reads the count of interrupts before this flag, so it sees at least one of them. */
+/* The flag is set before the interrupt. A call reads the count of interrupts before the flag, so it
+ * sees at least one of the two. */
 void keeper_stop_session(coord_session *s)
 {
     if (s != NULL)
@@ -125,7 +126,8 @@ void keeper_pause(coord_keeper *k, int64_t until_ns)
     pthread_mutex_unlock(&k->mutex);
 }
 
-/* The search for the cell knows its trouble long before the keeper's first attempt times out. */
+/* The reason comes from discovery if that has not finished, because discovery knows it long before
+ * the keeper's first attempt times out. */
 coord_error keeper_no_session(coord_keeper *k)
 {
     char why[DETAIL_BYTES] = "the session has expired and is not replaced yet";

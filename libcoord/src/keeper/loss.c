@@ -19,8 +19,8 @@ static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
     return why;
 }
 
-/* Asks for a quorum, because a leader without one still answers other reads for a moment. A refusal
- * is an answer too. The thread's error detail is kept. */
+/* Returns whether the cell answers a quorum read in time. A leader without a quorum still answers
+ * other reads for a moment. A refusal is an answer too. The thread's error detail is kept. */
 static bool cell_answers(const coord_lock *lock, int64_t within_ms)
 {
     coord_session *s = coord_lock_session(lock);

@@ -58,8 +58,8 @@ struct coord_session *lock_give_loan(struct coord_lock *lock)
 
 /* ---- sleeping ---- */
 
-/* call_until asks again in the woken thread, so COORD_OK holds even after a pause of the process.
- */
+/* Returns the outcome of a sleep, or CALL_PENDING. call_until calls this again in the woken thread,
+ * so COORD_OK holds even after a pause of the process. */
 static coord_error has_slept(const struct call *c)
 {
     int64_t now = now_ns();

@@ -1,7 +1,7 @@
 /* register.c - coord_keeper_register: creates an ephemeral node whenever it is missing.
  *
- * Another session's node refuses the write. Its deletion then ends the pause, like that of the
- * task's own node. */
+ * Another session's node refuses the write. The task then pauses, and the deletion of the node ends
+ * that pause, whoever owned it. */
 #include "libcoord/src/io/dispatch.h"
 #include "libcoord/src/keeper/task.h"
 
@@ -35,7 +35,7 @@ static coord_error take_write(coord_task *t, const coord_result *result)
         return result->error;
     t->revision = result->revision;
     t->instance = result->stat.instance;
-    if (t->changed_revision <= t->revision) /* else its deletion has overtaken this result */
+    if (t->changed_revision <= t->revision) /* else the node's deletion came before this result */
         keeper_task_set_error(t, COORD_OK, "");
     return COORD_OK;
 }

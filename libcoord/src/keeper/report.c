@@ -1,12 +1,12 @@
-/* report.c - makes the failures known that a keeper retries. Each report passes through the
- * client's callback queue, so the rules for all callbacks hold for it. */
+/* report.c - reports the failures that a keeper retries. Each report passes through the client's
+ * callback queue, so the rules for all callbacks hold for it. */
 #include <stdio.h>
 #include <string.h>
 
 #include "libcoord/src/io/uncancellable.h"
 #include "libcoord/src/keeper/keeper.h"
 
-/* These are the least pauses before a line on stderr. */
+/* The minimum pause before a different line on stderr, and before the same line again. */
 enum { OTHER_LINE_MS = 5000, SAME_LINE_MS = 60000 };
 
 static void print(struct keeper_reports *r, const char *detail)

@@ -8,7 +8,8 @@
 #include "libcoord/src/io/dispatch.h"
 #include "libcoord/src/io/uncancellable.h"
 
-/* The caller has a reference to the keeper of its own. */
+/* Releases a reference. The caller must hold a reference to the keeper itself, so the task's is
+ * never the last. */
 static void task_unref(coord_task *t)
 {
     if (--t->references > 0)
@@ -58,7 +59,8 @@ static const struct task_step pausing = {begin_pause, take_nothing},
 
 static coord_done_callback on_done;
 
-/* Returns false if the session is closed. The call is essential, so a stop does not end it. */
+/* Starts the call of `step`. Returns false if the session is closed. The call is essential, so a
+ * stop does not end it. */
 static bool run(coord_task *t, const struct task_step *step)
 {
     CHECK(t->step == NULL);
@@ -85,7 +87,8 @@ static bool is_watching(const coord_task *t)
     return t->watch != NULL || t->observer != NULL;
 }
 
-/* This releases the mutex, because a close waits for a running callback. */
+/* Closes the task's watch or observer. It releases the mutex meanwhile, because a close waits for a
+ * running callback. */
 static void unwatch(coord_task *t)
 {
     coord_watch *watch = t->watch;
@@ -144,7 +147,8 @@ static void advance(coord_task *t)
     }
 }
 
-/* The keeper reports the end of a session itself, and a cancel is no failure. */
+/* Marks the task for another attempt, and reports the error. An expiry is not reported, because the
+ * keeper does that itself, and nor is a cancel. */
 static void note_failure(coord_task *t, coord_error e, const char *detail)
 {
     t->is_due = true;
@@ -235,8 +239,9 @@ void keeper_tasks_move(coord_keeper *k)
         (void)wake(container_of(at, coord_task, place));
 }
 
-/* The end of the session deletes the node too. But that end is sent only when a cancelled campaign
- * has its answer, which may wait behind a large message until the process has gone. */
+/* Deletes the task's node without waiting for the answer. The end of the session would delete it
+ * too. But that end is sent only when a cancelled campaign has its answer, which may wait behind a
+ * large message until the process has gone. */
 static void remove_without_waiting(coord_task *t)
 {
     struct call *c = call_new(NULL, NULL);
@@ -300,8 +305,9 @@ coord_error keeper_task_start(coord_keeper *k, const char *path, const coord_tas
     return e;
 }
 
-/* The library repeats a throttled read for ever, so only the time shows that a task is stale. Half
- * a lease leaves the application time to learn of it within one. */
+/* Returns whether the task has waited for an update for more than half a lease. The library repeats
+ * a throttled read for ever, so only the time shows that a task is stale. Half a lease lets the
+ * application learn of it within one lease. */
 static bool is_late(const coord_task *t)
 {
     int64_t since_ns =

@@ -12,7 +12,7 @@
 
 #include "libcoord/src/keeper/keeper.h"
 
-enum { KEEPER_TASKS_MAX = 1024 }; /* of one keeper; one more is COORD_ERR_QUOTA */
+enum { KEEPER_TASKS_MAX = 1024 }; /* per keeper; one more is COORD_ERR_QUOTA */
 
 /* Starts the work of `c`, which has begun in the task's session and has the task's path. */
 typedef coord_error task_begin(struct call *c, coord_task *t);
@@ -31,7 +31,7 @@ struct task_kind {
 };
 
 struct coord_task {
-    uint32_t references;  /* the application's, one until it has ended, and one of a callback */
+    uint32_t references;  /* one for the application, one until it ends, and one for a callback */
     coord_keeper *keeper; /* counted */
     struct list place;    /* in keeper->tasks, until it ends or the keeper closes */
     const struct task_kind *kind;
@@ -44,24 +44,24 @@ struct coord_task {
     const struct task_step *step; /* in flight, or NULL */
     int64_t pause_ms;             /* after the next failure */
 
-    /* These begin anew in each session. */
+    /* These fields are reset for each session. */
     coord_session *session;    /* counted; NULL before the first */
     coord_watch *watch;        /* owned, or NULL */
     coord_observer *observer;  /* owned, or NULL */
     bool is_due;               /* it needs an update, whatever the two revisions say */
     uint64_t revision;         /* of the last update */
     uint64_t changed_revision; /* of the last event that calls for an update */
-    int64_t behind_since_ns;   /* since when it has waited for an update, or 0 */
+    int64_t behind_since_ns;   /* when it began to wait for an update, or 0 */
     uint64_t instance;         /* of the node that it has created, or 0 */
 
-    /* These belong to the kind. */
+    /* These fields are used by the task's kind. */
     coord_view_callback *on_view;
     coord_leader_callback *on_leader;
     void *context;
     char *bytes; /* owned: the value to register, or the sequencer that was reported last */
     size_t length;
     bool is_denied; /* the last report was that the election is hidden */
-    bool has_moved; /* to another session, since the last report */
+    bool has_moved; /* it has moved to another session since the last report */
 };
 
 /* Checks the arguments, and starts a task with the kind and the kind's fields of `from`. It copies
