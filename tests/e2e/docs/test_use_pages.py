@@ -289,7 +289,7 @@ class Render(Page):
         """Each machine is a folder. Its restart lasts until the test lets it end."""
         self.put({"/app/config": "blue"})
         self.program("systemctl", "touch began; until [ -e may-end ]; do sleep 0.05; done; cp app.conf loaded")
-        (step,) = manual.steps_by_heading(self.PAGE)["Reload one machine at a time"]
+        (step,) = manual.steps_by_heading("use/render.md")["Reload one machine at a time"]
         self.follow("Reload one machine at a time")
         cell.until((self.folder / "began").exists, 30, "the first machine reloads")
         second = self.folder / "second"
