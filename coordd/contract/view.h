@@ -24,8 +24,8 @@ struct replica_view {
     bool copied; /* its state is a copy of another member's, and does not count in comparisons */
     uint64_t compared; /* the last slot at which its state matched the majority's */
     bool serving;      /* leads, barrier applied */
-    /* It is serving, or follows a leader that has a quorum; so a client gets an answer or a
-     * redirect. */
+    /* True if this member is serving, or follows a leader that has a quorum, so that a client gets
+     * an answer or a redirect. */
     bool led;
     bool has_admitted; /* it has admitted a client since its start */
     enum fitness fitness;

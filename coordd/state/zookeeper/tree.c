@@ -122,7 +122,7 @@ static enum err refuse_node(struct step *step, enum err e, const char *path, con
 
 static struct node *add_imported(struct step *step, struct node *parent, struct slice name)
 {
-    /* Its imported counter already includes this child. */
+    /* The parent's imported counter already includes this child. */
     struct znode_fields as_imported = parent->znode->fields;
     struct node *node = node_add(step->state, parent, name, NULL, step_revision(step));
     znode_put_fields(step->state, parent, &as_imported);
