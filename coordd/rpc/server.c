@@ -267,7 +267,7 @@ enum rpc_result port_new(const struct port_options *options, struct port **ret, 
                            .counts = &port->counts};
     port->context = options->context;
     port->shared_slice = grpc_empty_slice();
-    turns_init(&port->turns, stream_turns_report);
+    turns_init(&port->turns, stream_turns_report, rpc_stream_ask);
     list_init(&port->streams_dirty);
     list_init(&port->streams_lagging);
     list_init(&port->streams_unread);

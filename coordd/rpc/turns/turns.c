@@ -19,18 +19,19 @@ static void forget_line(struct turns *t, int64_t now_ns)
     t->peak_bytes_s[0] = 0;
     t->peak_bytes_s[1] = ASSUMED_BYTES_S;
     t->count_max = TURNS_COUNT_MIN;
-    t->was_full = false;
+    t->was_full = t->has_slowed = t->is_trying = false;
     t->first_ack_ns = NEVER_NS;
     t->late_ns = 0;
     t->each_bytes_s = t->best_bytes_s = 0;
     t->turns_ns = 0;
 }
 
-void turns_init(struct turns *t, turn_reporter *report)
+void turns_init(struct turns *t, turn_reporter *report, turn_asker *ask)
 {
-    *t = (struct turns){.report = report};
+    *t = (struct turns){.report = report, .ask = ask};
     forget_line(t, 0);
     list_init(&t->waiting);
+    list_init(&t->asked);
     list_init(&t->running);
     for (int rank = 0; rank < TURN_RANKS; rank++)
         list_init(&t->waiting_by_rank[rank]);
@@ -86,10 +87,19 @@ static bool has_room(const struct turns *t)
 
 /* ---- measuring the line ---- */
 
+/* Turns that last about their horizon keep the limit on the rate where it is, even on an idle line.
+ * Only more turns can show that. On a full line they double the time of each transfer, so the tries
+ * end at the first slowdown, and are made only while a transfer takes at most a period. */
+static bool may_try_more(const struct turns *t, int64_t horizon_ns, uint32_t mean_count)
+{
+    return !t->has_slowed && !has_been_late(t) && horizon_ns <= ms_to_ns(TURN_TRY_HORIZON_MS_MAX) &&
+           t->largest_bytes > 0 && t->period.bytes >= mean_count * t->largest_bytes;
+}
+
 /* The line is full if turns slow each other down. Otherwise more of them are worth a try, if the
  * count has kept streams waiting, or if the limit on the rate has let the throughput fall. After
  * a late turn it only seems to fall, because that transfer goes on without being counted. */
-static void adapt_count(struct turns *t, int64_t period_ns)
+static void adapt_count(struct turns *t, int64_t period_ns, int64_t horizon_ns)
 {
     uint64_t bytes_s = per_second(t->period.bytes, period_ns);
     uint64_t each_bytes_s = per_second(t->period.bytes, t->turns_ns);
@@ -100,9 +110,14 @@ static void adapt_count(struct turns *t, int64_t period_ns)
         t->each_bytes_s = each_bytes_s;
     if (bytes_s > t->best_bytes_s)
         t->best_bytes_s = bytes_s;
-    if (each_bytes_s < t->each_bytes_s * 3 / 4)
-        t->count_max /= 2;
-    else if (has_limited || (bytes_s < t->best_bytes_s * 2 / 3 && !has_been_late(t)))
+    bool has_slowed = each_bytes_s < t->each_bytes_s * 3 / 4;
+    bool needs_more = has_limited || (bytes_s < t->best_bytes_s * 2 / 3 && !has_been_late(t));
+
+    if (has_slowed) /* a failed try leaves the line to the limit on the rate again */
+        t->count_max = t->is_trying ? TURNS_COUNT_MIN : t->count_max / 2;
+    t->has_slowed |= has_slowed;
+    t->is_trying = !needs_more && may_try_more(t, horizon_ns, mean_count);
+    if ((needs_more && !has_slowed) || t->is_trying)
         t->count_max = 2 * mean_count;
     if (t->count_max < TURNS_COUNT_MIN)
         t->count_max = TURNS_COUNT_MIN;
@@ -127,7 +142,7 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
         return;
     }
     if (t->was_full)
-        adapt_count(t, began_ns - t->period.since_ns);
+        adapt_count(t, began_ns - t->period.since_ns, horizon_ns);
     t->last_bytes_s = per_second(t->period.bytes, ended_ns - t->period.since_ns);
     /* Only a period in which streams had to wait can show that the line is slower than assumed. */
     t->peak_bytes_s[1] =
@@ -136,6 +151,43 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
     t->turns_ns = 0;
     t->peak_bytes_s[0] = 0;
     t->period = (struct turns_tally){.since_ns = began_ns};
+}
+
+/* ---- asking the waiters ---- */
+
+static void ask_waiters(struct turns *t, int64_t now_ns)
+{
+    for (struct list *first; (first = list_first(&t->waiting)) != NULL;) {
+        struct turn *turn = container_of(first, struct turn, waiting);
+        struct turn_report r;
+
+        t->report(turn, &r);
+        turn->asked_bytes = r.delivered_bytes;
+        turn->is_asked = true;
+        list_remove(&turn->in_rank);
+        list_remove(&turn->waiting);
+        list_append(&t->asked, &turn->waiting);
+        t->ask(turn);
+    }
+    t->asked_ns = now_ns;
+}
+
+/* An answer can also lower delivered_bytes, because that is partly an estimate. */
+static void admit_answerers(struct turns *t, int64_t now_ns)
+{
+    t->listens_ns = now_ns + ms_to_ns(LOOK_MS);
+    for (struct list *at = t->asked.next; at != &t->asked;) {
+        struct turn *turn = container_of(at, struct turn, waiting);
+        struct turn_report r;
+
+        at = at->next;
+        t->listens_ns += LOOK_NS_PER_TURN;
+        t->report(turn, &r);
+        if (r.delivered_bytes != turn->asked_bytes) {
+            turns_withdraw(t, turn);
+            turns_wait(t, turn);
+        }
+    }
 }
 
 /* ---- the end of a turn ---- */
@@ -204,7 +256,7 @@ static bool uses_line(const struct turn *turn, const struct turn_report *r)
 static void demote(struct turns *t, struct turn *turn)
 {
     turn->rank = TURN_SLOW;
-    if (list_empty(&turn->waiting))
+    if (list_empty(&turn->in_rank))
         return;
     list_remove(&turn->in_rank);
     list_append(&t->waiting_by_rank[TURN_SLOW], &turn->in_rank);
@@ -215,6 +267,7 @@ static void look(struct turns *t, int64_t now_ns)
     struct turn_report r = {.at_ns = now_ns};
     int64_t horizon_ns = 0;
 
+    t->largest_bytes = 0;
     for (struct list *at = t->running.next; at != &t->running;) {
         struct turn *turn = container_of(at, struct turn, running);
 
@@ -229,7 +282,10 @@ static void look(struct turns *t, int64_t now_ns)
         turn->horizon_ns = horizon_of(t, &r);
         turn->is_paused = has_stopped(turn, &r);
         charge(t, turn);
+        if (turn->is_paused && r.in_flight_bytes > 0 && turn->began_ns > t->asked_ns)
+            ask_waiters(t, r.at_ns);
         horizon_ns = ns_max(horizon_ns, turn->horizon_ns);
+        t->largest_bytes = turn->bytes > t->largest_bytes ? turn->bytes : t->largest_bytes;
         if (!r.is_done && !turn->is_paused && is_late(turn, now_ns))
             t->late_ns = now_ns;
         if (r.is_done || is_late(turn, now_ns))
@@ -278,8 +334,12 @@ struct turn *turns_next(struct turns *t, int64_t now_ns)
 {
     if (t->waiting_count == 0)
         return NULL;
+    if (!list_empty(&t->asked) && now_ns >= t->listens_ns)
+        admit_answerers(t, now_ns);
     if (has_room(t) ? now_ns - t->looked_ns > ms_to_ns(FORGET_MS) / 4 : now_ns >= may_look_at_ns(t))
         look(t, now_ns);
+    if (list_empty(&t->waiting))
+        return NULL;
     t->was_full |= !has_room(t);
     return has_room(t) ? next_waiter(t) : outranking_waiter(t);
 }
@@ -288,7 +348,7 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
 {
     struct turn_report r;
 
-    CHECK(t->waiting_count > 0);
+    CHECK(t->waiting_count > 0 && !turn->is_asked);                       /* TU4 */
     CHECK(turn == (has_room(t) ? next_waiter(t) : outranking_waiter(t))); /* TU2 */
     if (has_room(t))
         t->serves_newest = !t->serves_newest;
@@ -312,6 +372,7 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
 void turns_withdraw(struct turns *t, struct turn *turn)
 {
     t->waiting_count -= !list_empty(&turn->waiting);
+    turn->is_asked = false;
     list_remove(&turn->waiting);
     list_remove(&turn->in_rank);
 }
@@ -324,11 +385,13 @@ void turns_leave(struct turns *t, struct turn *turn)
 
 int64_t turns_wake_at_ns(const struct turns *t)
 {
-    if (t->waiting_count == 0)
-        return NEVER_NS;
+    int64_t listens_ns = list_empty(&t->asked) ? NEVER_NS : t->listens_ns;
+
+    if (list_empty(&t->waiting))
+        return listens_ns;
     return has_room(t) || outranking_waiter(t) != NULL
                ? t->looked_ns
-               : ns_max(may_look_at_ns(t), t->looked_ns + ms_to_ns(LOOK_MS));
+               : ns_min(listens_ns, ns_max(may_look_at_ns(t), t->looked_ns + ms_to_ns(LOOK_MS)));
 }
 
 void turns_check(const struct turns *t)
@@ -337,6 +400,8 @@ void turns_check(const struct turns *t)
     uint64_t load_bytes_s = 0;
 
     for (const struct list *at = t->waiting.next; at != &t->waiting; at = at->next)
+        waiting_count++;
+    for (const struct list *at = t->asked.next; at != &t->asked; at = at->next)
         waiting_count++;
     for (struct list *at = t->running.next; at != &t->running; at = at->next) {
         const struct turn *turn = container_of(at, struct turn, running);

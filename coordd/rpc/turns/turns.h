@@ -24,11 +24,16 @@
  * A turn ends when it is acknowledged, or has had TURN_LATE_MS more than its horizon. The transfer
  * goes on after that, but no longer keeps others waiting.
  *
+ * Machines often die together, and each would hold a turn until it is paused. So when a turn shows
+ * that its client is gone, all waiters are asked: each is sent an empty message, and is passed over
+ * until its connection acknowledges something.
+ *
  * Invariants:
  * TU1  `load_bytes_s` and the counts are the sums over the turns that run and that wait.
  * TU2  A turn begins only while a limit has room or it outranks all active turns. Every second turn
  *      of the first kind goes to the oldest waiter.
  * TU3  After a look, no turn runs that is older than its horizon plus TURN_LATE_MS.
+ * TU4  A waiter that was asked begins no turn before it has answered.
  *
  * Pure. Design: docs/internals/decisions/0073-large-messages-take-turns.md. */
 #ifndef COORD_RPC_TURNS_TURNS_H
@@ -47,6 +52,8 @@ enum {
     TURN_GONE_MS = 375,    /* a pause: not one acknowledgement */
     TURN_LATE_MS = 2000,   /* the end */
     TURNS_COUNT_MIN = 2,
+    /* Above this horizon, a try of more turns could make a transfer last over a second. */
+    TURN_TRY_HORIZON_MS_MAX = 375,
 };
 
 /* What the kernel knows of the connection of a turn. */
@@ -63,17 +70,21 @@ enum turn_rank { TURN_PROMPT, TURN_UNTRIED, TURN_SLOW, TURN_RANKS };
 
 /* One stream's part. A stream may wait for its next turn while its last one runs. */
 struct turn {
-    struct list waiting, running; /* in those lists of struct turns, or alone */
+    struct list waiting, running; /* in those lists of struct turns, or alone; see `is_asked` */
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
     int64_t horizon_ns, began_ns, moved_ns;
     struct list in_rank;               /* in turns.waiting_by_rank while it waits */
     enum turn_rank rank, running_rank; /* for its next turn, and of the one that runs */
+    uint64_t asked_bytes;              /* what was delivered when it was asked */
+    bool is_asked; /* then `waiting` is in turns.asked, and `in_rank` is alone */
     bool is_paused;
     bool began_idle; /* so the first acknowledgement is for its own bytes */
 };
 
 typedef void turn_reporter(const struct turn *turn, struct turn_report *ret);
+/* Sends the stream an empty message, ahead of those that wait. */
+typedef void turn_asker(struct turn *turn);
 
 /* Bytes that clients have acknowledged since a time. */
 struct turns_tally {
@@ -84,9 +95,11 @@ struct turns_tally {
 /* The turns of one line. */
 struct turns {
     turn_reporter *report;
-    struct list waiting, running; /* borrowed until turns_leave */
-    uint32_t waiting_count, running_count;
-    uint32_t active_count; /* of the running turns, those that are not paused */
+    turn_asker *ask;
+    struct list waiting, asked, running;   /* borrowed until turns_leave */
+    uint32_t waiting_count, running_count; /* the first includes those that were asked */
+    int64_t asked_ns, listens_ns; /* when the waiters were last asked; the next look for answers */
+    uint32_t active_count;        /* of the running turns, those that are not paused */
     struct list waiting_by_rank[TURN_RANKS];
     uint32_t active_by_rank[TURN_RANKS];
     uint64_t load_bytes_s;
@@ -102,11 +115,14 @@ struct turns {
     bool was_full;             /* a stream had to wait in this period */
     uint64_t last_bytes_s;     /* the throughput of the period before */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
+    uint64_t largest_bytes;    /* of the turns at the last look */
     uint32_t count_max;
+    bool is_trying;                      /* may_try_more has doubled count_max for this period */
+    bool has_slowed;                     /* more turns have made each of them slower */
     uint64_t best_bytes_s, each_bytes_s; /* the best period of all turns together, and of each */
 };
 
-void turns_init(struct turns *t, turn_reporter *report);
+void turns_init(struct turns *t, turn_reporter *report, turn_asker *ask);
 /* All streams of one connection share *counted_bytes, so that its bytes count once. */
 void turn_init(struct turn *turn, uint64_t *counted_bytes);
 

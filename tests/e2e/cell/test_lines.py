@@ -44,6 +44,27 @@ class Lines(unittest.TestCase):
         self.assertLess(outcome.times_the_bytes, 1.3)
         self.assertEqual(own.metric(leader, WAITING), 0)
 
+    def test_healthy_watchers_do_not_wait_for_each_dead_one(self):
+        own = self.start(1)
+        site = lines.place(2, self.enterContext(contextlib.ExitStack()))
+        dead = self.enterContext(lines.Holders(own, 80, name="dead", prefix=site["server"]))
+        healthy = self.enterContext(lines.Holders(own, 8))  # they are spread over the queue
+        dead.counts()
+        healthy.counts()
+        lines.shape("eth0", 40, own.places[0]["server"])
+        lines.sh(f"ip route add blackhole {site['host']}")
+        self.addCleanup(lines.sh, f"ip route delete blackhole {site['host']}")
+
+        def have_it():
+            sockets = pathlib.Path(f"/proc/{own.servers[0].pid}/net/tcp").read_text().splitlines()[1:]
+            unsent_bytes = [int(row.split()[4].partition(":")[0], 16) for row in sockets]
+            self.assertLess(sum(size > 10000 for size in unsent_bytes), dead.count // 2, "transfers that have begun")
+            return healthy.counts()[0] == healthy.count
+
+        own.ok("put", "/config", input="x" * lines.VALUE_BYTES)
+        cell.until(have_it, 30, "the healthy watchers have the value")
+        self.assertEqual(healthy.counts()[1], 0)
+
     def test_a_revocation_waits_for_no_turn(self):
         own = self.start(1)
         self.enterContext(lines.Holders(own, 160)).counts()

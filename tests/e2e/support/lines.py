@@ -111,9 +111,19 @@ class PlacedCell(cell.Cell):
 class Holders(cell.Running):
     """The clients of tests/bench/watching_holders.c."""
 
-    def __init__(self, own: cell.Cell, count: int, way: str = "value", name: str = "job", **environment: str) -> None:
+    def __init__(
+        self,
+        own: cell.Cell,
+        count: int,
+        way: str = "value",
+        name: str = "job",
+        *,
+        prefix: Sequence[str] = (),
+        **environment: str,
+    ) -> None:
         super().__init__(
-            ["setsid", HOLDERS, name, str(count), str(VALUE_BYTES), way], env={**own.environment(), **environment}
+            ["setsid", *prefix, HOLDERS, name, str(count), str(VALUE_BYTES), way],
+            env={**own.environment(), **environment},
         )
         self.count = count
 

@@ -20,6 +20,14 @@ void line_leader_report(const struct turn *turn, struct turn_report *ret)
                              .is_done = s->flow.acked_bytes >= s->turn_end_bytes};
 }
 
+void line_leader_ask(struct turn *turn)
+{
+    struct subscriber *s = container_of(turn, struct subscriber, turn);
+
+    line_write(&s->flow, slice_of(NULL, 0), false);
+    s->world->tallies[LINE_TALLY_ASKED]++;
+}
+
 static void send_item(struct subscriber *s, Coord__V1__Item *item)
 {
     Coord__V1__SessionReply reply = COORD__V1__SESSION_REPLY__INIT;

@@ -33,7 +33,7 @@ static void draw_plan(struct line_plan *p, struct prng *r, uint64_t seed)
     };
     p->route_has_grown = often(r, 30);
     if (scene == THIN_CLIENTS)
-        p->own_bytes_ms = between(r, 60, 1000);
+        p->own_bytes_ms = between(r, 60, often(r, 50) ? 1000 : 3000);
     if (scene == THIN_LINE) {
         p->line_bytes_ms = BYTES_MS_PER_MBIT * between(r, 13, often(r, 50) ? 60 : 300);
         p->stall_ppm = often(r, 50) ? 1000 : 0;
@@ -46,6 +46,9 @@ static void draw_plan(struct line_plan *p, struct prng *r, uint64_t seed)
     if (scene != THIN_CLIENTS && often(r, 30)) {
         p->stopped_count = between(r, 0, p->clients_count / 3);
         p->gone_count = between(r, 0, p->clients_count / 6);
+        /* A further draw would change the runs of the saved seeds. */
+        p->gone_last_count = seed % 2 == 1 ? 2 * p->gone_count : 0;
+        p->gone_count += p->gone_last_count;
     }
 }
 
@@ -61,12 +64,14 @@ static int64_t allowed_ms(const struct line_plan *p)
         ms += 1000;
     if (p->own_bytes_ms > 0) /* the count of turns doubles up to eight times */
         ms += 8 * (horizon_ms + TURN_HORIZON_MS) + 3 * bytes / p->own_bytes_ms + 2000;
-    /* Turns that last just their horizon keep the limit on the rate where it is. */
-    if (p->own_bytes_ms > 0 && p->value_bytes / p->own_bytes_ms < 2 * horizon_ms)
+    /* Distant turns that last just their horizon keep the limit on the rate where it is. */
+    if (horizon_ms > TURN_TRY_HORIZON_MS_MAX && p->own_bytes_ms > 0 &&
+        p->value_bytes / p->own_bytes_ms < 2 * horizon_ms)
         ms += bytes * p->clients_count / STEADY_BYTES_MS;
     /* At least two turns run at a time. */
     ms += (p->stopped_count + 1) / 2 * (horizon_ms + TURN_STOPPED_MS + 3 * p->round_trip_ms);
-    ms += (p->gone_count + 1) / 2 * (horizon_ms + TURN_GONE_MS);
+    if (p->gone_count > 0) /* the first is found out, and then all waiters are asked */
+        ms += horizon_ms + TURN_GONE_MS + p->round_trip_ms;
     return ms;
 }
 
@@ -88,7 +93,9 @@ static void start_clients(struct line_world *w)
     for (uint32_t ms = 0; ms < START_MS + 3 * p->round_trip_ms + 10; ms += LINE_TICK_MS)
         tick(w, ms < START_MS ? p->clients_count * ms / START_MS : p->clients_count);
     for (uint32_t i = 0; i < p->stopped_count + p->gone_count; i++) {
-        struct subscriber *s = &w->subscribers[i];
+        bool is_last = i >= p->stopped_count + p->gone_count - p->gone_last_count;
+        struct subscriber *s =
+            &w->subscribers[is_last ? p->clients_count - p->stopped_count - p->gone_count + i : i];
 
         s->is_healthy = false;
         s->flow.limit_bytes = s->flow.written_bytes + HTTP2_WINDOW_BYTES;
@@ -131,7 +138,7 @@ static void run(const struct simulator *self, uint64_t seed, FILE *trace, bool h
     draw_plan(&w.plan, &w.random, seed);
     journal_init(&w.journal, &w.now_ns, trace);
     w.journal.tells |= hash_trace;
-    turns_init(&w.turns, line_leader_report);
+    turns_init(&w.turns, line_leader_report, line_leader_ask);
     prng_fill(&w.random, buffer_extend(&w.value, w.plan.value_bytes), w.plan.value_bytes);
     w.subscribers = check_calloc(w.plan.clients_count, sizeof *w.subscribers);
     start_clients(&w);
@@ -176,6 +183,7 @@ static void summarize(const uint64_t *counts)
         [LINE_TALLY_STALLS] = "stalls after a lost packet",
         [LINE_TALLY_STOPPED] = "stopped clients",
         [LINE_TALLY_GONE] = "clients that were gone",
+        [LINE_TALLY_ASKED] = "waiters that were asked",
         [LINE_TALLY_LATE_BEATS] = "KeepAlives on their own stream"};
 
     for (uint32_t i = 0; i < LINE_TALLIES_COUNT; i++)

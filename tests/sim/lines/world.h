@@ -17,6 +17,7 @@ enum line_tally {
     LINE_TALLY_STALLS,
     LINE_TALLY_STOPPED,
     LINE_TALLY_GONE,
+    LINE_TALLY_ASKED,
     LINE_TALLY_LATE_BEATS,
     LINE_TALLIES_COUNT
 };
@@ -28,6 +29,7 @@ struct line_plan {
     uint32_t round_trip_ms;
     uint32_t stall_ppm;                 /* for each tick of a transfer on a full line */
     uint32_t stopped_count, gone_count; /* they are the first in the queue */
+    uint32_t gone_last_count;           /* but so many of the gone are the last */
     bool route_has_grown;               /* the kernel still reports the round trip of before */
     bool has_old_clients;               /* which are not told that bytes arrive */
 };
@@ -87,6 +89,7 @@ void line_clear(struct line_flow *f);
 
 /* leader.c */
 turn_reporter line_leader_report;
+turn_asker line_leader_ask;
 void line_leader_request(struct subscriber *s, struct slice bytes);
 void line_leader_beat(struct subscriber *s, struct slice bytes);
 void line_leader_change(struct line_world *w, uint32_t number);

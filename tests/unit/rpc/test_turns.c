@@ -12,12 +12,18 @@ static struct turn streams[STREAMS];
 static struct turn_report reports[STREAMS];
 static uint64_t counted[STREAMS];
 static int64_t now_ns, pause_ns;
-static int begun_count;
+static int begun_count, asked_count;
 
 static void report(const struct turn *turn, struct turn_report *ret)
 {
     *ret = reports[turn - streams];
     ret->at_ns = now_ns + pause_ns;
+}
+
+static void ask(struct turn *turn)
+{
+    (void)turn;
+    asked_count++;
 }
 
 static void pass_ms(int ms)
@@ -35,9 +41,9 @@ static void pass_ms(int ms)
 /* They wait in the order 0, 2, 4, ... 5, 3, 1, so that their turns come by their numbers. */
 static void begin(bool on_one_connection)
 {
-    turns_init(&turns, report);
+    turns_init(&turns, report, ask);
     now_ns = NS_PER_S;
-    pause_ns = begun_count = 0;
+    pause_ns = begun_count = asked_count = 0;
     for (int i = 0; i < STREAMS; i++) {
         reports[i] = (struct turn_report){0};
         turn_init(&streams[i], &counted[on_one_connection ? 0 : i]);
@@ -89,6 +95,7 @@ static void test_turns__a_client_that_reads_nothing_makes_room_until_it_goes_on(
     acknowledge(FIRST_COUNT, 2 * PACKET_BYTES, 0);
     pass_ms(1);
     CU_ASSERT_EQUAL(turns.active_count, begun_count);
+    CU_ASSERT_EQUAL(asked_count, 0);
 }
 
 static void test_turns__a_client_that_acknowledges_nothing_makes_room(void)
@@ -98,6 +105,10 @@ static void test_turns__a_client_that_acknowledges_nothing_makes_room(void)
     pass_ms(TURN_HORIZON_MS + TURN_GONE_MS);
     CU_ASSERT_EQUAL(begun_count, FIRST_COUNT);
     pass_ms(2);
+    CU_ASSERT_EQUAL(asked_count, STREAMS - FIRST_COUNT);
+    acknowledge(STREAMS, PACKET_BYTES, PACKET_BYTES);
+    acknowledge(FIRST_COUNT, 0, PACKET_BYTES);
+    pass_ms(4);
     CU_ASSERT_EQUAL(begun_count, 2 * FIRST_COUNT);
 }
 
@@ -177,6 +188,66 @@ static void test_turns__slow_clients_leave_one_turn_to_a_prompt_one(void)
     CU_ASSERT_EQUAL(serve_ms(10), 0);
 }
 
+static void test_turns__after_a_client_is_gone_only_waiters_that_answer_get_a_turn(void)
+{
+    struct turn *alive = &streams[STREAMS - 1];
+
+    begin(false);
+    acknowledge(FIRST_COUNT, 0, PACKET_BYTES);
+    CU_ASSERT_EQUAL(serve_ms(5000), 0);
+    CU_ASSERT_EQUAL(asked_count, STREAMS - FIRST_COUNT);
+    CU_ASSERT(turns_wake_at_ns(&turns) > now_ns && turns_wake_at_ns(&turns) != NEVER_NS);
+    reports[STREAMS - 1].delivered_bytes = 14;
+    CU_ASSERT_EQUAL(serve_ms(4), 1);
+    CU_ASSERT(list_empty(&alive->waiting));
+    for (int i = 0; i < STREAMS; i++)
+        turns_leave(&turns, &streams[i]);
+    CU_ASSERT_EQUAL(turns_wake_at_ns(&turns), NEVER_NS);
+}
+
+/* Plays lines whose turns get `own_bytes_ms` each, and `line_bytes_ms` together. A stream waits
+ * again after its turn. Returns the most turns that have run at a time. */
+static uint32_t most_turns_in_ms(int ms, uint32_t own_bytes_ms, uint32_t line_bytes_ms)
+{
+    uint32_t most = 0;
+
+    for (int i = 0; i < ms; i++) {
+        uint32_t share = line_bytes_ms / turns.running_count;
+
+        for (int s = 0; s < STREAMS; s++) {
+            struct turn_report *r = &reports[s];
+
+            if (list_empty(&streams[s].running)) {
+                r->is_done = false;
+                turns_wait(&turns, &streams[s]);
+                continue;
+            }
+            r->in_flight_bytes = PACKET_BYTES;
+            r->delivered_bytes += share < own_bytes_ms ? share : own_bytes_ms;
+            r->is_done = r->delivered_bytes >= BYTES;
+            r->delivered_bytes = r->is_done ? counted[s] = 0 : r->delivered_bytes;
+        }
+        serve_ms(1);
+        most = turns.running_count > most ? turns.running_count : most;
+    }
+    return most;
+}
+
+static void test_turns__clients_that_need_just_a_horizon_get_more_turns(void)
+{
+    begin(false);
+    CU_ASSERT(most_turns_in_ms(1500, BYTES / TURN_HORIZON_MS, UINT32_MAX) > STREAMS / 2);
+}
+
+static void test_turns__a_full_line_gets_twice_its_turns_only_once(void)
+{
+    enum { FITTING = 10, LINE_BYTES_MS = FITTING * BYTES / TURN_HORIZON_MS };
+
+    begin(false);
+    CU_ASSERT(most_turns_in_ms(1500, UINT32_MAX, LINE_BYTES_MS) <= 2 * (FITTING + 1));
+    CU_ASSERT(most_turns_in_ms(3000, UINT32_MAX, LINE_BYTES_MS) <= FITTING * 3 / 2);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -189,6 +260,9 @@ int main(int argc, char **argv)
         TEST(test_turns__a_pause_within_a_look_does_not_make_the_line_seem_faster),
         TEST(test_turns__late_turns_show_that_bursts_have_feigned_a_fast_line),
         TEST(test_turns__slow_clients_leave_one_turn_to_a_prompt_one),
+        TEST(test_turns__after_a_client_is_gone_only_waiters_that_answer_get_a_turn),
+        TEST(test_turns__clients_that_need_just_a_horizon_get_more_turns),
+        TEST(test_turns__a_full_line_gets_twice_its_turns_only_once),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);
