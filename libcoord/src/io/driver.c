@@ -11,6 +11,7 @@
 #include "libcoord/base/prefetch.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/inner.h"
+#include "libcoord/src/io/renewal.h"
 #include "libcoord/src/io/unreached.h"
 #include "libcoord/src/witness/witness.h"
 
@@ -371,13 +372,29 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
     }
 }
 
-static void set_renews(struct coord_session *s, bool renews)
+static void set_renews(struct coord_session *s, bool renews, int64_t now)
 {
     if (renews && !s->renews)
         atomic_fetch_add(&s->client->renewing_count, 1);
     else if (!renews && s->renews)
         atomic_fetch_sub(&s->client->renewing_count, 1);
+    if (renews && !s->renews)
+        s->renews_since_ns = now;
     s->renews = renews;
+}
+
+bool session_renewal_has_failed(coord_session *s)
+{
+    enum { PATIENCE_MS = 500 }; /* a renewal begins at least 1 s before a lease of 2 s ends */
+    char detail[DETAIL_BYTES];
+    pthread_mutex_lock(&s->mutex);
+    bool has_failed = s->renews && now_ns() - s->renews_since_ns > ms_to_ns(PATIENCE_MS);
+    if (has_failed) {
+        (void)s->transport->explain(s, detail);
+        detail_set("%s", detail);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return has_failed;
 }
 
 static void step(struct coord_session *s, struct client_event *event)
@@ -407,7 +424,7 @@ static void step(struct coord_session *s, struct client_event *event)
     }
     if (s->out.named_leader != NULL && (!s->route.is_forwarded || s->out.named_leader[0] != '\0'))
         unreached_note_leader(s->client, s->out.named_leader);
-    set_renews(s, s->out.renews);
+    set_renews(s, s->out.renews, event->now_ns);
     s->transport->follow(s);
     for (uint32_t i = 0; i < s->out.count; i++) {
         if (i + 1 < s->out.count && s->out.list[i + 1].kind == CLIENT_EFFECT_ANSWER)
@@ -637,7 +654,7 @@ bool session_abandon(struct coord_session *s)
     calls_close(&s->calls);
     s->closed = true;
     witness_dismiss(s->witness);
-    set_renews(s, false);
+    set_renews(s, false, 0);
     if (has_link(s))
         s->transport->obey(s, &(struct client_effect){.kind = CLIENT_EFFECT_DISCONNECT});
     route_close(search_enter(s->client), &s->route);

@@ -54,6 +54,13 @@ class Messages(unittest.TestCase):
             self.assertNotEqual(holder.wait(30), 0)
             self.assertRegex(holder.complained(), "(?m)lost: the cell did not renew our lease in time$")
 
+    def test_a_holder_of_a_dead_cell_names_the_failure(self):
+        holder = self.enterContext(self.cell.begin("lock", "--ttl=6s", "/dead"))
+        holder.line()
+        self.cell.servers[0].kill()
+        self.assertNotEqual(holder.wait(30), 0)
+        self.assertRegex(holder.complained(), "did not renew our lease in time: .*refused")
+
     def test_a_large_file_is_refused_by_its_size(self):
         def limit_memory():
             resource.setrlimit(resource.RLIMIT_AS, (GIB, GIB))

@@ -77,7 +77,7 @@ class Slew(unittest.TestCase):
             while not holder.complained() and time.monotonic() < began + cell.deadline(ttl_s):
                 time.sleep(0.005)
             cell.measured("a holder with a slow clock reports its loss after the end of its lease, s", time.monotonic() - began - ttl_s)
-            self.assertIn("did not renew", holder.complained())
+            self.assertRegex(holder.complained(), "did not renew our lease in time: .*(leader|answer)")
 
 
 if __name__ == "__main__":
