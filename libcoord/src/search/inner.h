@@ -44,7 +44,7 @@ void hedges_stop(struct remote *r);
 /* forwarder.c */
 /* Returns the forwarder to take at once, or NULL for the member's own address. */
 struct remote *forwarder_remembered(struct remote *member, enum route_kind kind);
-/* Returns the server that was heard last, or NULL if none can forward to the member. */
+/* Returns a server that can forward to the member, preferably the one heard last, or NULL. */
 struct remote *forwarder_choose(struct remote *member, enum route_kind kind);
 /* Reports an answer through a forwarder. `was_needed`: the member's own address has failed, or is
  * probably out of reach. */

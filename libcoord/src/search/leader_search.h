@@ -4,11 +4,11 @@
  * with it. The caller asks the current server and reports the outcome. A function that returns
  * true has chosen the next server; after false the caller pauses.
  *
- * Servers are tried in turn, each at most once before a pause. The turn begins at a random server,
- * and the pause is random and grows, because many clients lose one leader at the same time. A
- * redirect is followed unless the stream to that server broke a moment ago: then the followers do
- * not know yet that their leader is gone. A silent server may merely be cut off from this client,
- * so a redirect to it is followed, and route.h may go there through the server that named it.
+ * Servers are tried in turn, with a pause after each round. The turn begins at a random server, and
+ * the pause is random and grows, because many clients lose one leader at the same time. A redirect
+ * is followed unless the stream to that server broke a moment ago: then the followers do not know
+ * yet that their leader is gone. A silent server may merely be cut off from this client, so a
+ * redirect to it is followed, and route.h may go there through the server that named it.
  *
  * The leader sends the member list when it changes. It replaces the learned addresses. Given
  * addresses stay, but those outside the list are skipped while listed servers answer: a machine
@@ -86,7 +86,8 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
 bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
 /* Reports that the current server leads. */
 void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng);
-/* Replaces the learned addresses. Returns false if the list is not later than the last one. */
+/* Replaces the learned addresses. Returns false if the list is empty, or not later than the last
+ * one. */
 bool leader_search_members(struct leader_search *f, const Coord__V1__MemberList *list,
                            bool proxied);
 

@@ -1,8 +1,8 @@
 /* lookout.c - a client's streams to followers, on which it learns of the next leader.
  *
- * While any route asks for lookouts, there are up to two. A client with a lasting session always
- * has one, and its connection is the standby (standby.c). All sessions get the news with their next
- * tick. */
+ * While any route asks for lookouts, there are up to two. A client that wants a standby (standby.c)
+ * keeps one at other times too, and its connection is the standby. All sessions get the news with
+ * their next tick. */
 #include "libcoord/src/search/inner.h"
 
 enum {

@@ -5,7 +5,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
-/* A refused client dials again only after this time, so that it costs a server few handshakes. */
+/* A refused client keeps its connection this long unless the server has another address, so that it
+ * costs the server few handshakes. */
 enum { REFUSAL_KEPT_MS = 1000 };
 enum {
     LED_KEPT_MS = 500,  /* a proxy's connection is kept this long after the leader answered on it */

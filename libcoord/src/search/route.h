@@ -92,7 +92,8 @@ struct route_lease {
 /* Reports that the leader has taken the stream. `lease` is NULL if the stream is not a
  * session's. */
 void route_attached(struct route *w, const struct route_lease *lease);
-/* Reports that the server knows no leader, or does not forward to it. */
+/* Reports that the stream has not reached the leader: it has failed, or the server neither leads
+ * nor forwards. */
 void route_dead_end(const struct route *w);
 /* Reports that the server has refused a call, for any reason. */
 void route_turned_away(const struct route *w);

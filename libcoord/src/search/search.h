@@ -18,8 +18,8 @@
 #include "libcoord/base/units.h"
 
 enum {
-    SEARCH_TRUSTED_MS = 2000, /* a connection younger than this is not replaced for silence */
-    /* Calls must have waited this long before a connection is replaced for silence. */
+    SEARCH_TRUSTED_MS = 2000, /* silence does not set is_doubted on a younger connection */
+    /* remote_unanswered doubts a connection only after calls have waited on it for this long. */
     SEARCH_SILENCE_MS = 1000,
     /* The time that an attempt to connect gets before a forwarder, a hedge or another follower is
      * tried. RFC 8305 calls it the connection attempt delay. */
@@ -235,7 +235,7 @@ void remote_unanswered(struct remote *r, uint32_t connection);
 /* Reports that the server has refused the client's certificate. A new connection follows soon,
  * because either side may get new TLS files. */
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address);
-/* Reports that the server on this connection neither leads nor forwards to the leader. */
+/* Reports that a stream on this connection has not reached the leader. */
 void remote_misled(struct remote *r, uint32_t connection);
 /* Reports that the server gave no useful answer in time. */
 void remote_failed(struct remote *r);

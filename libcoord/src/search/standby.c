@@ -1,9 +1,9 @@
 /* standby.c - keeps many clients from making their handshakes at the same time.
  *
  * A handshake costs a server 2 to 7 ms, so a new leader cannot take thousands within a lease. A
- * client with a lasting session therefore keeps a connection to a follower, its standby (lookout.c
- * dials it). A session goes through that connection instead of waiting for a new one. Every dial
- * that can wait is put off by a random time, which grows with the number of clients. */
+ * client with a lasting session therefore usually keeps a connection to a follower, its standby
+ * (lookout.c dials it). A session goes through that connection instead of waiting for a new one.
+ * Dials that can wait are put off by a random time, which grows with the number of clients. */
 #include "libcoord/src/search/inner.h"
 
 enum {
