@@ -65,8 +65,8 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
     }
 }
 
-/* Returns a copy of a member's status in which everything about the cell and about other members is
- * replaced by what three members agree on. */
+/* Returns a copy of a member's status in which its claims about the cell and about other members
+ * are dropped, or replaced by what is known from all answers. */
 static status own_word(const status *said, uint32_t id, struct consensus *k,
                        const struct agreed_status *t)
 {
@@ -233,7 +233,7 @@ static coord_error surveyed(struct call *c, coord_error e)
     return e;
 }
 
-/* Gets the status of a Byzantine cell. Facts about the cell need three equal answers, whereas a
+/* Gets the status of a Byzantine cell. Most facts about the cell need three answers, whereas a
  * member's own row rests on its answer alone. */
 static coord_error byzantine_status(struct call *c, int64_t wait_ms)
 {

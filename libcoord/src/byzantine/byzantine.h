@@ -1,5 +1,5 @@
-/* byzantine.h - the calls outside a session that differ in a Byzantine cell. Each function
- * continues a call that has already begun, and ends it. */
+/* byzantine.h - the calls outside a session that differ in a Byzantine cell. byzantine_replace and
+ * byzantine_level continue a call that has already begun, and end it. */
 #ifndef LIBCOORD_OPS_BYZANTINE_H
 #define LIBCOORD_OPS_BYZANTINE_H
 

@@ -1,8 +1,7 @@
 /* level.c - holds or raises the feature level of a Byzantine cell.
  *
- *   get the list -> it is as asked for:   the list
- *                -> a member cannot rise: an error that names it
- *                -> send the request to all, pause, and get the list again
+ * The call gets the member list, and fails if a member's program prevents the rise. Then it sends
+ * the request to all, pauses and gets the list again, until the list is as asked for.
  *
  * c->flags says whether the call holds, and whether it has sent its request. */
 #include "libcoord/src/byzantine/byzantine.h"

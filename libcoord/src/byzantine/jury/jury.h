@@ -12,8 +12,8 @@
  *   SEND         jury_request
  *   KEEPALIVE    jury_send_beat, and then to each address unchanged; the answers go to jury_beat
  *
- * Only jury_next and jury_outgoing give results. After any call, repeat both until they return
- * false. All functions may be called while a result is being carried out. */
+ * After any call, repeat jury_next and jury_outgoing until both return false. All functions may be
+ * called while a result is being carried out. */
 #ifndef LIBCOORD_JURY_H
 #define LIBCOORD_JURY_H
 
