@@ -176,8 +176,7 @@ coord_error call_close(struct call *c);
 /* Returns the outcome of an answer that did not come through the session. Passes a successful one
  * to `take`, which may be NULL. */
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
-/* Returns the cause (cause.h) of a server's refusal, or 0. No other function searches the message
- * of an answer. */
+/* Returns the cause (cause.h) of a server's refusal, or 0. */
 unsigned answer_cause(const Coord__V1__Answer *a);
 /* Returns whether the session has lacked its server at some time after `since_ns`. */
 bool session_had_outage(struct coord_session *s, int64_t since_ns);

@@ -3,8 +3,8 @@
  *
  * /proc may belong to an outer PID namespace, so a process has a listed pid and one for kill.
  *
- * Only `status` and `children` are read. A read of `cmdline` waits for the process's memory lock,
- * and one of `stat` for its exec, so both can wait for its disk. */
+ * A listing reads only `status` and `children`. A read of `cmdline` waits for the process's memory
+ * lock, and one of `stat` for its exec, so both can wait for its disk. */
 #ifndef LIBCOORD_GUARD_PROCESS_LIST_H
 #define LIBCOORD_GUARD_PROCESS_LIST_H
 

@@ -1,4 +1,4 @@
-/* descriptor.h - every file descriptor of the library is opened and closed here.
+/* descriptor.h - opens and closes the descriptors that a client keeps, such as its sockets.
  *
  * The child of a fork closes its copies before fork() returns. So it cannot change the parent's
  * epoll set or keep the parent's connections open, and it never closes a number that the

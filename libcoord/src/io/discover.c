@@ -45,8 +45,8 @@ static const char *is_no_member(const Coord__V1__Answer *a)
     return good ? NULL : "the server did not identify its cell";
 }
 
-/* Records the cell's id and name. Each later call names the cell, so a server of another cell that
- * has taken over an address refuses it. */
+/* Records the cell's id and name. Later calls name the cell, so a server of another cell that has
+ * taken over an address refuses them. */
 static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
 {
     struct coord_client *c = d->client;

@@ -1,6 +1,6 @@
 /* h2.h - gRPC calls on one HTTP/2 connection, with nghttp2. It only takes and returns bytes, and
- * uses no socket, clock or lock. Requests leave only after the server's SETTINGS, so a stopped
- * server gets none. */
+ * uses no socket, clock or lock. Unless a call has `is_early`, it is sent only after the server's
+ * SETTINGS, so a stopped server does not get it. */
 #ifndef LIBCOORD_H2_H
 #define LIBCOORD_H2_H
 

@@ -3,7 +3,7 @@
  *
  * They are read for each connection. While they are unusable, as in the middle of a renewal, the
  * last usable set stays in force. The key is kept in pages that core files and child processes do
- * not get; OpenSSL has it only for the signature of a handshake.
+ * not get; OpenSSL has it only to check it, and to sign a handshake.
  *
  * Between open and free only the polling thread uses a folder. */
 #ifndef LIBCOORD_TLS_FOLDER_H

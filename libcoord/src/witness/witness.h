@@ -5,8 +5,8 @@
  * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
  * witness_brief with its text, and then a note whenever a command starts or is dead, or the cell's
  * members change. The witness reports only when the kernel says that the whole holder has ended,
- * and every command that started is dead, and so are the subprocesses (orphans.h). A closed pipe
- * proves nothing. */
+ * and every command that started is dead. With `awaits_orphans`, the holder's subprocesses must be
+ * dead too (orphans.h). A closed pipe proves nothing. */
 #ifndef LIBCOORD_WITNESS_H
 #define LIBCOORD_WITNESS_H
 
