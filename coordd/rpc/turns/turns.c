@@ -1,4 +1,4 @@
-/* turns.c - see turns.h. The connections are looked at only while a stream has to wait. */
+/* turns.c - see turns.h. Looks happen only while a stream is in the queue. */
 #include "coordd/rpc/turns/turns.h"
 
 #include "libcoord/base/avl.h"
@@ -7,10 +7,10 @@
 
 enum {
     ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
-    LOOK_MS = 2,                            /* between two looks, while streams wait */
-    LOOK_NS_PER_TURN = 10000, /* a look costs a system call for each turn, of a tenth of this */
+    LOOK_MS = 2,                            /* the interval between two looks while streams wait */
+    LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
     SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
-    FORGET_MS = 250,          /* after so long without a look, other clients may be waiting */
+    FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
 };
 
 static void forget_line(struct turns *t, int64_t now_ns)
@@ -56,8 +56,9 @@ static uint64_t load_of(const struct turn *turn)
     return turn->is_paused ? 0 : per_second(turn->bytes, turn->horizon_ns);
 }
 
-/* The kernel remembers a connection's shortest round trip for minutes after a route has grown. The
- * quickest first acknowledgement of all recent turns shows that, and no queue of ours delays it. */
+/* Returns the horizon of a turn on this connection. The kernel keeps reporting the old round trip
+ * for minutes after a route has become slower. So first_ack_ns, which the server's own queues do
+ * not delay, is used if it is longer. */
 static int64_t horizon_of(const struct turns *t, const struct turn_report *r)
 {
     int64_t trip_ns = ns_max(r->round_trip_ns, t->first_ack_ns == NEVER_NS ? 0 : t->first_ack_ns);
@@ -71,9 +72,9 @@ static bool has_been_late(const struct turns *t)
     return t->late_ns != 0 && t->looked_ns - t->late_ns < ms_to_ns(TURN_LATE_MS);
 }
 
-/* Bursts of acknowledgements can feign a fast line. Turns are then late, and would pile up, because
- * each makes room for another. So after a late turn, the throughput of a whole period counts too.
- */
+/* Returns whether one of the two limits allows another turn. Bursts of acknowledgements can make
+ * the line seem fast. Turns then end late, and transfers would pile up. So after a late turn, the
+ * rate limit is at most twice the throughput of the last period. */
 static bool has_room(const struct turns *t)
 {
     bool was_late = has_been_late(t);
@@ -87,18 +88,20 @@ static bool has_room(const struct turns *t)
 
 /* ---- measuring the line ---- */
 
-/* Turns that last about their horizon keep the limit on the rate where it is, even on an idle line.
- * Only more turns can show that. On a full line they double the time of each transfer, so the tries
- * end at the first slowdown, and are made only while a transfer takes at most a period. */
+/* Returns whether to double the count as an experiment. If turns last about their horizon, the rate
+ * limit does not rise even if the line has spare capacity, and only more turns can reveal that
+ * capacity. On a full line they double the time of each transfer. So the experiments end at the
+ * first slowdown, and are made only while a transfer takes at most a period. */
 static bool may_try_more(const struct turns *t, int64_t horizon_ns, uint32_t mean_count)
 {
     return !t->has_slowed && !has_been_late(t) && horizon_ns <= ms_to_ns(TURN_TRY_HORIZON_MS_MAX) &&
            t->largest_bytes > 0 && t->period.bytes >= mean_count * t->largest_bytes;
 }
 
-/* The line is full if turns slow each other down. Otherwise more of them are worth a try, if the
- * count has kept streams waiting, or if the limit on the rate has let the throughput fall. After
- * a late turn it only seems to fall, because that transfer goes on without being counted. */
+/* Adjusts count_max at the end of a period. It falls if turns slow each other down, because the
+ * line is then full. Otherwise it becomes twice the mean number of turns if it has kept streams
+ * waiting, if the throughput has fallen, or as an experiment. A fall after a late turn is ignored,
+ * because that transfer goes on without being counted. */
 static void adapt_count(struct turns *t, int64_t period_ns, int64_t horizon_ns)
 {
     uint64_t bytes_s = per_second(t->period.bytes, period_ns);
@@ -123,8 +126,9 @@ static void adapt_count(struct turns *t, int64_t period_ns, int64_t horizon_ns)
         t->count_max = TURNS_COUNT_MIN;
 }
 
-/* The look took from began_ns to ended_ns. A tally counts from the start of one look to the end of
- * another, so a pause of this thread cannot make the line seem faster. */
+/* Ends the sample and the period if they are due, after a look from began_ns to ended_ns. A tally
+ * counts from the start of one look to the end of another, so a pause of this thread cannot make
+ * the line seem faster. */
 static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t horizon_ns)
 {
     if (began_ns - t->sample.since_ns >= ms_to_ns(SAMPLE_MS)) {
@@ -172,7 +176,8 @@ static void ask_waiters(struct turns *t, int64_t now_ns)
     t->asked_ns = now_ns;
 }
 
-/* An answer can also lower delivered_bytes, because that is partly an estimate. */
+/* Puts the asked waiters that have answered back into the queue. Any change of delivered_bytes is
+ * an answer: that number is partly an estimate, and can also fall. */
 static void admit_answerers(struct turns *t, int64_t now_ns)
 {
     t->listens_ns = now_ns + ms_to_ns(LOOK_MS);
@@ -220,8 +225,9 @@ static bool is_late(const struct turn *turn, int64_t now_ns)
     return now_ns - turn->began_ns > turn->horizon_ns + ms_to_ns(TURN_LATE_MS);
 }
 
-/* A stall with bytes in flight is packet loss, and more turns would make that worse. It pauses a
- * turn only if not even the first packet was acknowledged, after TCP has sent it again. */
+/* Returns whether the turn is to be paused. A stall with bytes in flight means packet loss, which
+ * more turns would make worse. Such a stall pauses a turn only if not even the first packet was
+ * acknowledged, after TCP has sent it again. */
 static bool has_stopped(const struct turn *turn, const struct turn_report *r)
 {
     int64_t still_ns = r->at_ns - turn->moved_ns - turn->horizon_ns;
@@ -234,7 +240,7 @@ static bool has_stopped(const struct turn *turn, const struct turn_report *r)
 static void count_delivered(struct turns *t, struct turn *turn, const struct turn_report *r)
 {
     if (r->delivered_bytes > turn->delivered_bytes) {
-        if (turn->began_idle && turn->moved_ns == turn->began_ns) /* not yet at the last look */
+        if (turn->began_idle && turn->moved_ns == turn->began_ns) /* its first acknowledgement */
             t->first_ack_ns = ns_min(t->first_ack_ns, ns_max(t->looked_ns - turn->began_ns, 0));
         turn->delivered_bytes = r->delivered_bytes;
         turn->moved_ns = r->at_ns;
@@ -246,7 +252,8 @@ static void count_delivered(struct turns *t, struct turn *turn, const struct tur
     }
 }
 
-/* A client that has stopped or is gone must not make the other turns seem slow. */
+/* Returns whether the turn's time counts in turns_ns. A client that has stopped or is gone must not
+ * make the other turns seem slow. */
 static bool uses_line(const struct turn *turn, const struct turn_report *r)
 {
     return turn->moved_ns != turn->began_ns &&

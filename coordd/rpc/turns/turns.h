@@ -1,11 +1,13 @@
 /* turns.h - decides when a stream may begin to send a large message.
  *
- * Transfers that share a line all last as long as their sum, and the answer to a KeepAlive waits
- * behind the transfer on its connection. So a server runs only as many transfers as its line
- * finishes quickly. Each of them is a turn, and the other streams wait.
+ * Transfers that share the server's network link (its line) slow each other down, and the answer to
+ * a KeepAlive waits behind the transfer on its connection. So a server runs only as many transfers
+ * as its line finishes quickly. A stream's permission for one transfer is a turn. The other streams
+ * wait. A look is one pass over the running turns, which reads their progress from the kernel.
  *
- * Turns go to the oldest and the newest waiter alternately. In the order of arrival alone, every
- * answer of a long queue would be too late to be cached, and its client would ask again, for ever.
+ * Turns go to the oldest and the newest waiter alternately. If a long queue were served in the
+ * order of arrival, every answer would come too late to be cached, and its client would ask again,
+ * for ever.
  *
  * A turn should end within its horizon: TURN_HORIZON_MS, plus the round trips of TCP's slow start.
  * Its load is its size divided by its horizon. A turn begins while one of two limits has room:
@@ -16,13 +18,14 @@
  *   count   Few turns run. The count doubles for as long as that slows no turn down, which
  *           serves a fleet whose clients are slower than the server's line.
  *
- * Slow clients look like a slow line, and would keep all turns. So each stream has a rank by its
- * last turn, and a waiter needs no room if it outranks all active turns. That adds at most two.
+ * Slow clients look like a slow line, and would keep all turns. So each stream is ranked by the
+ * speed of its last turn, and a waiter needs no room if it outranks all active turns. That exceeds
+ * the limits by at most two turns.
  *
  * A turn is paused while its client reads nothing, and then counts against neither limit. It counts
- * again if the client goes on, so transfers do not pile up in a fleet that is short of CPU time.
- * A turn ends when it is acknowledged, or has had TURN_LATE_MS more than its horizon. The transfer
- * goes on after that, but no longer keeps others waiting.
+ * again if the client goes on, so transfers do not pile up in a fleet that is short of CPU time. A
+ * turn ends when its last byte is acknowledged, or TURN_LATE_MS after its horizon. A late transfer
+ * goes on, but no longer keeps others waiting.
  *
  * Machines often die together, and each would hold a turn until it is paused. So when a turn shows
  * that its client is gone, all waiters are asked: each is sent an empty message, and is passed over
@@ -45,21 +48,21 @@
 
 enum {
     TURN_HORIZON_MS = 125,
-    TURN_ROUND_TRIPS = 7,         /* of a horizon: slow start and HTTP/2's window, for 256 KiB */
-    TURN_ROUND_TRIP_MS_MAX = 500, /* a longer one counts as this */
-    /* These times come on top of the horizon. */
-    TURN_STOPPED_MS = 125, /* a pause: no progress, while nothing is in flight */
-    TURN_GONE_MS = 375,    /* a pause: not one acknowledgement */
-    TURN_LATE_MS = 2000,   /* the end */
+    TURN_ROUND_TRIPS = 7,         /* in a horizon; slow start and HTTP/2 need them for 256 KiB */
+    TURN_ROUND_TRIP_MS_MAX = 500, /* a longer round trip counts as this */
+    /* Each of the next three times is added to the turn's horizon. */
+    TURN_STOPPED_MS = 125, /* a turn pauses after this long without progress or bytes in flight */
+    TURN_GONE_MS = 375,    /* a turn pauses if its first acknowledgement takes this long */
+    TURN_LATE_MS = 2000,   /* a turn ends after this long, even if it is unfinished */
     TURNS_COUNT_MIN = 2,
-    /* Above this horizon, a try of more turns could make a transfer last over a second. */
+    /* may_try_more refuses above this horizon, because a transfer could then last over a second. */
     TURN_TRY_HORIZON_MS_MAX = 375,
 };
 
 /* What the kernel knows of the connection of a turn. */
 struct turn_report {
-    int64_t at_ns;            /* read after the other fields */
-    int64_t round_trip_ns;    /* the shortest so far */
+    int64_t at_ns;            /* the time of the report, read after the other fields */
+    int64_t round_trip_ns;    /* the connection's shortest round trip so far */
     uint64_t delivered_bytes; /* since the connection began, with those acknowledged selectively */
     uint64_t in_flight_bytes;
     bool is_done; /* the turn's last byte is acknowledged, or the connection has ended */
@@ -68,18 +71,18 @@ struct turn_report {
 /* Whether a stream's last turn was seen to outlast its horizon. The best rank is first. */
 enum turn_rank { TURN_PROMPT, TURN_UNTRIED, TURN_SLOW, TURN_RANKS };
 
-/* One stream's part. A stream may wait for its next turn while its last one runs. */
+/* The state of one stream. A stream may wait for its next turn while its last one runs. */
 struct turn {
-    struct list waiting, running; /* in those lists of struct turns, or alone; see `is_asked` */
+    struct list waiting, running; /* links in those lists of struct turns; see `is_asked` */
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
     int64_t horizon_ns, began_ns, moved_ns;
     struct list in_rank;               /* in turns.waiting_by_rank while it waits */
-    enum turn_rank rank, running_rank; /* for its next turn, and of the one that runs */
-    uint64_t asked_bytes;              /* what was delivered when it was asked */
-    bool is_asked; /* then `waiting` is in turns.asked, and `in_rank` is alone */
+    enum turn_rank rank, running_rank; /* the ranks of its next and its running turn */
+    uint64_t asked_bytes;              /* the connection's delivered_bytes when it was asked */
+    bool is_asked; /* it has yet to answer; `waiting` is in turns.asked, and `in_rank` in no list */
     bool is_paused;
-    bool began_idle; /* so the first acknowledgement is for its own bytes */
+    bool began_idle; /* nothing was in flight when the turn began */
 };
 
 typedef void turn_reporter(const struct turn *turn, struct turn_report *ret);
@@ -97,29 +100,29 @@ struct turns {
     turn_reporter *report;
     turn_asker *ask;
     struct list waiting, asked, running;   /* borrowed until turns_leave */
-    uint32_t waiting_count, running_count; /* the first includes those that were asked */
-    int64_t asked_ns, listens_ns; /* when the waiters were last asked; the next look for answers */
-    uint32_t active_count;        /* of the running turns, those that are not paused */
+    uint32_t waiting_count, running_count; /* waiting_count includes the list `asked` */
+    int64_t asked_ns, listens_ns; /* when waiters were last asked; when answers are next checked */
+    uint32_t active_count;        /* the running turns that are not paused */
     struct list waiting_by_rank[TURN_RANKS];
     uint32_t active_by_rank[TURN_RANKS];
     uint64_t load_bytes_s;
-    bool serves_newest; /* at the next turn */
+    bool serves_newest; /* the newest waiter is next, and not the oldest */
     int64_t looked_ns;
-    int64_t first_ack_ns; /* the shortest wait of a turn for its first; NEVER_NS: unknown */
+    int64_t first_ack_ns; /* the shortest time to a turn's first acknowledgement, or NEVER_NS */
 
-    struct turns_tally sample; /* a few milliseconds, for the limit on the rate */
+    struct turns_tally sample; /* covers some milliseconds; for the limit on the rate */
     uint64_t peak_bytes_s[2];  /* the best sample of this period, and of the one before */
 
-    struct turns_tally period; /* more than a horizon, for the limit on the count */
-    int64_t turns_ns;          /* how long turns used the line in this period, in all */
+    struct turns_tally period; /* covers more than a horizon; for the limit on the count */
+    int64_t turns_ns;          /* the sum of the times that turns used the line in this period */
     bool was_full;             /* a stream had to wait in this period */
     uint64_t last_bytes_s;     /* the throughput of the period before */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
-    uint64_t largest_bytes;    /* of the turns at the last look */
+    uint64_t largest_bytes;    /* the size of the largest turn at the last look */
     uint32_t count_max;
     bool is_trying;                      /* may_try_more has doubled count_max for this period */
     bool has_slowed;                     /* more turns have made each of them slower */
-    uint64_t best_bytes_s, each_bytes_s; /* the best period of all turns together, and of each */
+    uint64_t best_bytes_s, each_bytes_s; /* a period's best throughput: in total, and per turn */
 };
 
 void turns_init(struct turns *t, turn_reporter *report, turn_asker *ask);
