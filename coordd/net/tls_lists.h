@@ -4,8 +4,9 @@
  * list is read, because clients bring their intermediate CAs with them. Such a list is checked
  * against each chain that it names, and goes to the cell once its CA was seen.
  *
- * The lists of one CA and scope are a series. Only a list that is newer by both number and date
- * can readmit a certificate. Dates are otherwise ignored: an old list must not lock everybody out.
+ * The lists of one CA and scope are a series. Only a list that was clearly issued later
+ * (tls_list_succeeds) can readmit a certificate. Dates are otherwise ignored: an old list must not
+ * lock everybody out.
  *
  * Any thread may call the first group of functions; the others are for one thread at a time. */
 #ifndef COORD_NET_TLS_LISTS_H

@@ -52,7 +52,8 @@ void port_free(struct port *port);
 struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char *name);
 /* Sets the id and name of a cell that has no rpc, with the rules of port_add_cell. */
 void port_cell_rename(struct port_cell *cell, const uint8_t *id, const char *name);
-/* Hides or shows a cell. No call finds a hidden cell. */
+/* Hides or shows a cell. A call cannot select a hidden cell by its name, and refusals do not list
+ * it. */
 void port_cell_hide(struct port_cell *cell, bool is_hidden);
 /* Sets the default cell: calls that name no cell go to it, or are refused. If `name` is empty, they
  * go to the first cell. `name` is borrowed. */
@@ -82,7 +83,8 @@ void port_flush(struct port *port);
 uint32_t port_client_connections(const struct port *port);
 uint32_t port_client_connections_max(const struct port *port);
 enum tls_mode port_tls_mode(const struct port *port);
-/* Returns the number of accepted TCP connections without TLS, including those of members. */
+/* Returns the number of accepted connections that `tls = require` would refuse, including those of
+ * members. */
 uint32_t port_plain_connections(const struct port *port);
 /* Returns the number of a principal's connections, for transport_status. */
 uint32_t port_connections_of(const void *port, const char *principal);

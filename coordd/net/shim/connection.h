@@ -14,7 +14,7 @@
 #include "coordd/net/tls_socket.h"
 #include "libcoord/base/avl.h"
 
-/* A socket with a higher number cannot be added. */
+/* A socket can be added only if its number is below this. */
 enum { CONNECTION_DESCRIPTORS_MAX = 1 << 18 };
 
 /* A forwarded connection ends at another member, and is not in this module's table. */
@@ -23,7 +23,7 @@ enum connection_kind { CONNECTION_PLAIN, CONNECTION_LOCAL, CONNECTION_TLS, CONNE
 /* The counts of the open connections that one server has accepted. */
 struct connection_counts {
     atomic_uint clients, reserved, plain;
-    struct avl by_principal; /* the clients; for connections_of */
+    struct avl by_principal; /* each principal's number of client connections; for connections_of */
 };
 
 struct connection {
