@@ -9,7 +9,7 @@
 
 enum audit_class {
     AUDIT_CLASS_ADMIN,   /* has a file and queue space that the other classes cannot use */
-    AUDIT_CLASS_WRITE,   /* ordinary use: a kept lock, or any write with audit = all */
+    AUDIT_CLASS_WRITE,   /* ordinary use, such as a kept lock, or a write with audit = all */
     AUDIT_CLASS_REFUSAL, /* anybody can cause it, so it is coalesced and rate limited */
 };
 

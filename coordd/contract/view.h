@@ -7,7 +7,6 @@
 #include "coordd/contract/member.h"
 #include "libcoord/base/fitness.h"
 
-/* A view for the log file, tests and the simulator's invariants. */
 struct replica_view {
     const char *role; /* leader, follower, candidate, waiting, quarantined */
     uint32_t leader;  /* 0: unknown */
@@ -18,10 +17,10 @@ struct replica_view {
     uint64_t revision;
     uint64_t state_hash[2];
     uint64_t checkpoint, floor;
-    bool lost;        /* the member has no state, and waits for a snapshot */
-    bool quarantined; /* its state differs from the majority's */
-    bool crowded;     /* it holds so many unapplied entries that it accepts no more */
-    bool copied; /* its state is a copy of another member's, and does not count in comparisons */
+    bool lost;         /* the member has no state, and waits for a snapshot */
+    bool quarantined;  /* its state differs from the majority's */
+    bool crowded;      /* it holds so many unapplied entries that it accepts no more */
+    bool copied;       /* its state is a copy of another member's; see divergence.h */
     uint64_t compared; /* the last slot at which its state matched the majority's */
     bool serving;      /* leads, barrier applied */
     /* True if this member is serving, or follows a leader that has a quorum, so that a client gets

@@ -1,6 +1,7 @@
 /* http.h - a small HTTP server for GET and HEAD, with a thread for each connection.
  *
- * libmicrohttpd and its TLS library are loaded at the start, so other servers never map them. */
+ * libmicrohttpd and its TLS library are loaded by http_start, so a server without HTTP never maps
+ * them. */
 #ifndef COORD_DAEMON_HTTP_H
 #define COORD_DAEMON_HTTP_H
 

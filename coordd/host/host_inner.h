@@ -1,4 +1,4 @@
-/* host_inner.h - what host.c, host_fault.c and host_look.c share. */
+/* host_inner.h - what the files host*.c share. */
 #ifndef COORD_HOST_HOST_INNER_H
 #define COORD_HOST_HOST_INNER_H
 

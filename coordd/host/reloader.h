@@ -1,8 +1,8 @@
 /* reloader.h - keeps a running server's TLS up to date.
  *
- * Its thread rereads the certificate files and the setting tls_members, and does all work on
- * revocation lists. The network thread only carries lists between it and the replicas. A process
- * has one reloader, so a list that one of its cells learns holds for all of them. */
+ * Its thread rereads the certificate files and the setting tls_members, and verifies the revocation
+ * lists. The network thread only carries lists between it and the replicas. A process has one
+ * reloader, so a list that one of its cells learns holds for all of them. */
 #ifndef COORD_HOST_RELOADER_H
 #define COORD_HOST_RELOADER_H
 
