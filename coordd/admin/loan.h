@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-/* Waits until a seat's server has closed the directory, or has refused. Returns a descriptor for
- * loan_end, or -1 if there is no such server. */
+/* Waits for a limited time until a seat's server has closed the directory, or has refused. Returns
+ * a descriptor for loan_end, or -1 if there is no such server. */
 int loan_begin(const char *dir);
 /* Returns whether the server has refused the loan because it has a leader. Call this between
  * loan_begin and loan_end. */

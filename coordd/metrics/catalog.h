@@ -1,7 +1,7 @@
 /* catalog.h - the names, labels and descriptions of all metrics.
  *
- * A label's value is a cell's name, a member's id or a constant. A new metric also needs a row in
- * docs/operate/metrics.md, and a use in tools/monitoring. */
+ * A label's value is a cell's name, a member's id, a client's principal or a constant. A new metric
+ * also needs a row in docs/operate/metrics.md, and a use in tools/monitoring. */
 #ifndef COORD_METRICS_CATALOG_H
 #define COORD_METRICS_CATALOG_H
 

@@ -8,7 +8,7 @@
 
 struct cell_sample {
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
-    struct host_counters host; /* without its pointers; the rest is zero unless it is open */
+    struct host_counters host; /* without its pointers; the next three are zero unless it is open */
     struct client_certificates clients;
     struct replica_stats stats;
     struct journal_disk disk;

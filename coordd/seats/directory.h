@@ -1,5 +1,5 @@
-/* directory.h - checks and fills the directory of a server with a seat. Every call blocks on the
- * disk. Functions that return an int return an exit status, and log any failure. */
+/* directory.h - checks and fills the directory of a server with a seat. Blocks on the disk.
+ * Functions that return an int return an exit status, and log any failure. */
 #ifndef COORD_SEATS_DIRECTORY_H
 #define COORD_SEATS_DIRECTORY_H
 
