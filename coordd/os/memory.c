@@ -107,8 +107,9 @@ uint64_t memory_bytes(const char *root)
     return least(of_machine(root), least(of_groups(root), of_process()));
 }
 
-/* The state gets a third of the memory. A member that fetches a snapshot holds it beside its own
- * state until it is installed. The last third is for queues, caches and the allocator. */
+/* The state gets a third of the memory beyond SERVER_BYTES. A member that fetches a snapshot holds
+ * it beside its own state until it is installed. The last third is for queues, caches and the
+ * allocator. */
 uint64_t memory_for_state(const char *root)
 {
     /* SERVER_BYTES is the size of a server without a state. */
@@ -119,8 +120,8 @@ uint64_t memory_for_state(const char *root)
     return (bytes - SERVER_BYTES) / 3;
 }
 
-/* Allows as many TLS connections with a session as fit into a quarter of the memory.
- * CONNECTIONS_MAX is enough for each session of a cell to have its own connection. */
+/* Allows as many TLS connections with a session as fit into a quarter of the memory, within the
+ * bounds below. CONNECTIONS_MAX is enough for each session of a cell to have its own connection. */
 uint32_t memory_for_connections(const char *root)
 {
     enum { CONNECTION_BYTES = 48 * 1024, CONNECTIONS_MIN = 20000, CONNECTIONS_MAX = 120000 };

@@ -3,7 +3,7 @@
  * Only the limits are records. Usage is counted when a quota is set or loaded, and then kept up to
  * date. The content of a waiting Acquire counts already, so a grant never needs room.
  *
- * With or without a quota, a principal gets only a share (tally.h) of what the whole cell has.
+ * With or without a quota, most principals get only a share (tally.h) of what the whole cell has.
  *
  * Invariants: a quota has at least one limit, and only limits of its scope. Usage equals a fresh
  * count. It may exceed a limit that was set later; no command then raises it. */

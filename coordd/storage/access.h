@@ -9,9 +9,10 @@
  * directory or a file that it needs. Missing files are no error. */
 MUST_USE enum store_result access_check(const char *directory, char *why, size_t why_bytes);
 
-/* Removes all permissions of group and others from the member's files, including those set
- * aside. The directory gets the same change unless it also holds unrelated files, which other
- * users may need. Returns false, with `why`, if a file could not be changed. */
+/* Removes all permissions of group and others from the databases, including damaged copies, and
+ * from the lock, reserve and positions files. The directory gets the same change unless it holds a
+ * file that this function does not know, which other users may need. Returns false, with `why`, if
+ * a file could not be changed. */
 MUST_USE bool access_restrict(const char *directory, char *why, size_t why_bytes);
 
 #endif

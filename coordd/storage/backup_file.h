@@ -1,6 +1,5 @@
 /* backup_file.h - reads a backup: one SQLite file, or a plain one of a Byzantine cell, with all
- * records of the state at one slot (docs/internals/storage-format.md). Every call blocks on the
- * disk. */
+ * records of the state at one slot (docs/internals/storage-format.md). Blocks on the disk. */
 #ifndef COORD_STORAGE_BACKUP_FILE_H
 #define COORD_STORAGE_BACKUP_FILE_H
 

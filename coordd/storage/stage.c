@@ -62,7 +62,8 @@ uint32_t stage_kept_number(const char *directory)
     return number;
 }
 
-/* Removes a directory with its files and empty subdirectories. */
+/* Removes a directory with its files and empty subdirectories. It fails if the name of one begins
+ * with a dot. */
 static enum store_result discard(const char *path, char *why, size_t why_bytes)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
