@@ -1,7 +1,7 @@
 /* budget.h - limits the work of one round of the network thread (decision 42).
  *
- * Work is counted, not timed, so a run of the simulator repeats. A loop whose length clients decide
- * asks budget_left before each item. If it stops, it keeps its place, and the replica asks for
+ * Work is counted, not timed, so a run of the simulator repeats. A long loop that can pause asks
+ * budget_left before each item. If it stops, it keeps its place, and the replica asks for
  * REPLICA_EVENT_TIME at once. That event ends a round: in its step each kind of unfinished work
  * gets one turn, and all events up to the next one share two turns. */
 #ifndef COORD_SERVICE_BUDGET_H

@@ -1,6 +1,5 @@
 /* epoch_wait.c - turns clients away while a new epoch waits for the leases of the earlier one
- * (state/epoch.h), or for the seats of a memory cell. Status and member changes are served
- * meanwhile. */
+ * (state/epoch.h), or for its seats. Status and member changes are served meanwhile. */
 #include <inttypes.h>
 #include <stdio.h>
 

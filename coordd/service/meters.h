@@ -11,8 +11,9 @@
 struct client_stream;
 struct service;
 
-/* For this long after an Attach, a watch that may be resuming is neither throttled nor refused. So
- * watches survive a change of leader, even above a quota that was lowered. */
+/* For this long after an Attach, a watch that may be resuming is not throttled, nor refused if its
+ * session may have had that many. So watches survive a change of leader, even above a quota that
+ * was lowered. */
 enum { METERS_RESUME_MS = 10000 };
 
 struct meters {

@@ -1,7 +1,8 @@
-/* renewals.c - KeepAlives and cache leases, which the leader grants only under its own lease.
+/* renewals.c - KeepAlives and cache leases, which the leader grants only under its own lease or,
+ * with distrusts_clocks, after a quorum round.
  *
- * That lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat,
- * so idle sessions cause no rounds. They do not queue behind their stream's deferred requests. */
+ * The lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat, so idle
+ * sessions cause no rounds. They do not queue behind their stream's deferred requests. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 

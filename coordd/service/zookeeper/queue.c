@@ -1,7 +1,7 @@
 /* queue.c - the order of a connection's requests.
  *
  * Requests take effect and are answered in the order in which they came, errors and pings included.
- * Under load, a request is not refused, but waits at the head of its queue.
+ * A request that the service cannot take yet waits at the head of its queue.
  *
  * A read at the head is served from the state. Writes are ordered as soon as they come, so that
  * they share a batch. A write may be ordered before a small read ahead of it is answered: that read

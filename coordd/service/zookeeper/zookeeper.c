@@ -48,7 +48,7 @@ void zk_warn(struct service *sv, const struct zk_connection *c, const char *limi
     effects_note(sv->out, NOTE_WARNING, c->session, text);
 }
 
-/* Any reply tells a client that its session is safe, so every reply needs this check. */
+/* Any reply tells a client that its session is safe, so even a ping needs this check. */
 bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a_hurry)
 {
     struct zookeeper *zk = sv->zookeeper;

@@ -1,7 +1,7 @@
 /* zookeeper.h - ZooKeeper's rules at the leader: the hooks that the rest of the service calls.
  *
- * README.md in this folder has the map. sv->zookeeper is NULL until a relay connects or a leader
- * has nodes to reap, and every hook then returns at once. */
+ * README.md in this folder has the map. sv->zookeeper is NULL until a relay connects or a leader's
+ * state has a tree. The hooks accept that. */
 #ifndef COORD_SERVICE_ZOOKEEPER_H
 #define COORD_SERVICE_ZOOKEEPER_H
 
