@@ -4,7 +4,7 @@
  * its firm part, so that the followers of a dead process can elect the next leader at once.
  *
  *   lease    the firm parts of a quorum's grants. Nobody else can lead before it ends. The lease is
- *            short: it lasts until the next heartbeat only if no slot is outstanding.
+ *            short: it is extended to the next heartbeat only if no slot is outstanding.
  *   contact  a quorum's whole grants. Contact suggests that the leader is well, but proves nothing.
  *
  * Both count from just before the round was sent, and are shortened by the margin for clock rates

@@ -2,7 +2,7 @@
  *
  * A directory restored from a snapshot, or a cloned machine, has the right incarnation but has
  * forgotten votes. Each member therefore keeps a table with the latest position that it has heard
- * of each member. It sends the table first on every link, and the leader broadcasts changes. A
+ * of each member. It sends the table when a link comes up, and the leader broadcasts changes. A
  * member that finds its log older than its own row halts, before it has read anything else from
  * that link.
  *
@@ -44,7 +44,7 @@ struct position {
 /* What a member knows of its own directory. The numbers are stored and sent. */
 enum rollback_verdict {
     ROLLBACK_CURRENT = 0,
-    ROLLBACK_UNCONFIRMED = 1, /* the directory is a copy, and too few peers have been heard */
+    ROLLBACK_UNCONFIRMED = 1, /* the directory is a copy, and is not confirmed yet */
     ROLLBACK_OUTDATED = 2,    /* the directory is an old copy; this verdict never changes */
 };
 

@@ -40,7 +40,7 @@ void stall_on_held(struct paxos *p, uint32_t place)
 {
     struct leader_peer *peer = &p->leader.peers[place];
 
-    /* Otherwise the write was not timed, as with a snapshot. */
+    /* Not every write is timed; a snapshot is not. */
     if (peer->stall.owed_ns != NEVER_NS) {
         peer->stall.was_slow = is_overdue(p, peer);
         peer->stall.stored_ns = p->now_ns;
