@@ -1,8 +1,7 @@
 /* bft.c - the step: an event changes what the member knows, then each rule acts on that.
  *
- * Every rule runs in every step, and what is undecided is sent again. So a lost or reordered
- * message only delays a decision. The write comes last, so that it holds all changes of the
- * step. */
+ * The rules run in every step, and what is undecided is sent again. So a lost or reordered message
+ * only delays a decision. The write comes last, so that it holds all changes of the step. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/agreement/core.h"

@@ -1,7 +1,7 @@
 /* core.h - struct bft and the functions that the files of this folder share; private.
  *
- * Each peer's messages are stored separately, so a liar counts only once and cannot displace an
- * honest member's message. */
+ * Each peer's votes, COMMITs and CHANGEs are stored separately, so a liar counts only once and
+ * cannot displace those of an honest member. */
 #ifndef COORD_BFT_CORE_H
 #define COORD_BFT_CORE_H
 

@@ -1,4 +1,4 @@
-/* restore.c - see restore.h. Nothing that is written depends on this machine's clock. */
+/* restore.c - see restore.h. The new state does not depend on this machine's clock. */
 #include "coordd/byzantine/host/restore.h"
 
 #include <inttypes.h>
@@ -162,7 +162,7 @@ static void list_members(struct new_epoch *n, const struct byzantine_restore *c,
                                  .level = LEVEL_BOUNDS,
                                  .next_id = BFT_MEMBERS + 1};
     for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
-        /* Only the epoch is read from this list, but a voter needs some incarnation. */
+        /* The list needs an incarnation for each voter, and any will do. */
         list->members[i] = (struct cell_member){
             .id = i + 1, .role = MEMBER_VOTER, .incarnation = n->identity.incarnation};
         memcpy(list->members[i].address, c->members[i].address, sizeof list->members[i].address);

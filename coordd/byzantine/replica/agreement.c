@@ -1,8 +1,8 @@
 /* agreement.c - connects coordd/byzantine/agreement and the waiting inputs with the peers, the disk
  * and the state.
  *
- * Receipts are signed and blocks proposed only at the end of a round, so that one signature covers
- * all that arrived in it. */
+ * Blocks and most receipts are signed at the end of a round, so that one signature covers many
+ * inputs. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 

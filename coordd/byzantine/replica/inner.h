@@ -77,7 +77,7 @@ struct caller {
     enum replica_stream_kind kind;
     char principal[INPUT_PRINCIPAL_BYTES_MAX + 1];
     uint32_t party;
-    struct served_link *link; /* set from the stream's first message on */
+    struct served_link *link; /* set from the stream's first LinkMessage on */
     uint8_t tag[LINK_TAG_BYTES];
     uint64_t waiting_count, waiting_bytes; /* its inputs that are not applied yet */
 };
@@ -228,7 +228,7 @@ void serving_init(struct bft_replica *r);
 /* Closes all streams. serving_init may follow, for another state. */
 void serving_release(struct bft_replica *r);
 void serving_begin(struct bft_replica *r);
-/* Every call of the service must be made between serving_enter and serving_leave. */
+/* These two begin and end a step of the service. serving_leave passes its effects on. */
 void serving_enter(struct bft_replica *r);
 void serving_leave(struct bft_replica *r);
 /* Replaces serving_leave while the stream LINK_STREAM is open, and appends that stream's output to

@@ -9,8 +9,8 @@
  *   3. It applies its own log after that slot, and serves again (catch_up.c).
  *
  * Invariants: a stored state is never ahead of the stored record of votes. So a crash at any moment
- * leaves a state that the log continues, or a lost one. A server serves only when it has applied
- * all that it has logged, which includes every renewal whose end it may have attested to.
+ * leaves a state that the log continues, or a lost one. A server begins to serve only when it has
+ * applied all that it has logged, which includes every renewal whose end it may have attested to.
  *
  * A server without a state does not vote, and LOG_KEPT_MIN exceeds what a voter can lag. So the
  * cell does not run away from two servers, which would leave too few to confirm a root beside a

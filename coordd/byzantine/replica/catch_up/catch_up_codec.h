@@ -2,7 +2,7 @@
  *
  *   kind (1), slot (8), number (8), chunk (4), done (1), about and bytes: length (4) and bytes
  *
- * Little-endian. Nothing is signed: TLS names the sender, and no message is passed on. */
+ * Little-endian. Messages are not signed: TLS names the sender, and none is passed on. */
 #ifndef COORD_BFT_REPLICA_CATCH_UP_CODEC_H
 #define COORD_BFT_REPLICA_CATCH_UP_CODEC_H
 

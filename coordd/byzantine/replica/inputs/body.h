@@ -1,6 +1,7 @@
 /* body.h - the body of a block: inputs, and the receipts that attest to them.
  *
- * An input is opaque here. It needs three members' receipts, so two liars cannot invent one. */
+ * An input is opaque here. It needs receipts of at least three members, so two liars cannot invent
+ * one. */
 #ifndef COORD_BFT_REPLICA_BODY_H
 #define COORD_BFT_REPLICA_BODY_H
 
@@ -12,7 +13,7 @@ enum {
     /* Leaves room in a body for the input's receipts. */
     INPUT_BYTES_MAX = BFT_BODY_BYTES_MAX - 64 * 1024,
     RECEIPT_HASHES_MAX = 128,
-    /* The size of an encoded receipt. */
+    /* A bound on the size of an encoded receipt. */
     RECEIPT_BYTES_MAX = RECEIPT_HASHES_MAX * BFT_HASH_BYTES + 128,
     BODY_INPUTS_MAX = 1024, /* a body with more inputs, or more receipts, is malformed */
     BODY_RECEIPTS_MAX = 256,

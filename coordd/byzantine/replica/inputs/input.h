@@ -77,7 +77,7 @@ uint64_t input_stream_of(uint32_t party, const uint8_t tag[LINK_TAG_BYTES]);
 uint32_t input_party_of(struct slice principal);
 input_classify input_class_of;
 
-/* Returns what the state says of the input. The input is to be applied if its number equals the
+/* Returns what the state says of the input. The input is applied only if its number equals the
  * result's `next`. `applied` is the state's slot. */
 struct input_turn input_turn_of(const struct state *s, uint64_t applied, const struct input *in);
 

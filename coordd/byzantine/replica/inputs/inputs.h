@@ -71,7 +71,8 @@ void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops attesting to the inputs of this stream. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
-/* The input is in a decided block. Its timer for the leader stops until the block is applied. */
+/* The input is in a decided block. It causes no suspicion of the leader while the block waits to be
+ * applied. */
 void inputs_decided(struct inputs *p, const struct bft_hash *input);
 /* Reports that the input was in an applied block. If the block skipped it, it may be proposed
  * again. */

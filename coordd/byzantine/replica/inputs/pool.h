@@ -19,7 +19,7 @@ enum { TIMED_AHEAD_MS = 2000 };
 /* A verified receipt, or one of this member. The inputs that it names share it. */
 struct held_receipt {
     uint32_t references;
-    /* Otherwise it is this member's, and counts only in blocks that this member proposes. */
+    /* An unsigned receipt is this member's, and counts only in blocks that this member proposes. */
     bool is_signed;
     struct receipt receipt;
     uint8_t hashes[];

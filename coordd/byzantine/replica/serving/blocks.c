@@ -120,8 +120,8 @@ static bool work_within_round(struct bft_replica *r)
     return r->applied > before;
 }
 
-/* Stops the leader's timers for the inputs of the newest block that are not applied yet. The leader
- * has got them decided. */
+/* Excuses the leader for the inputs of the newest block that are not applied yet, because it has
+ * got them decided. */
 static void excuse_leader(struct bft_replica *r, const struct blob *body)
 {
     struct body b = {0};
