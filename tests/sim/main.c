@@ -20,7 +20,7 @@ enum { EXIT_USAGE = 2, SEEDS_MAX = 100000, RUNS_DEFAULT = 100, LINE_BYTES = 512 
 
 static const char usage[] =
     "usage: coord-sim [--runs N | --minutes M | --seconds S] [--first SEED | --fresh] [--jobs J]\n"
-    "       coord-sim --seed SEED [--trace]\n"
+    "       coord-sim --seed SEED [--trace] [--once]\n"
     "       coord-sim --seeds FILE\n"
     "\n"
     "  --runs N       N runs with the seeds 1 to N (default 100)\n"
@@ -30,6 +30,7 @@ static const char usage[] =
     "  --jobs J       processes at a time (default: one for each processor)\n"
     "  --seed SEED    one run, twice, compared\n"
     "  --trace        with --seed: all that happens in it\n"
+    "  --once         with --seed: no second run\n"
     "  --seeds FILE   the seeds in FILE, one a line, each with its options; # begins a comment\n"
     "  --quiet        no progress line\n"
     "  --zookeeper    ZooKeeper clients and relays in place of the native clients\n"
@@ -49,7 +50,7 @@ static const char usage[] =
 struct options {
     uint64_t runs, first, seed;
     uint32_t seconds, jobs;
-    bool fresh, has_seed, trace, quiet;
+    bool fresh, has_seed, trace, once, quiet;
     const char *seeds;
     bool byzantine, cells, zookeeper, search, balanced, count, lines;
     uint64_t clients; /* 0: drawn */
@@ -88,17 +89,29 @@ static int complain(const char *what)
 static int parse(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        {"runs", required_argument, NULL, 'n'},    {"minutes", required_argument, NULL, 'm'},
-        {"seconds", required_argument, NULL, 'e'}, {"first", required_argument, NULL, 'f'},
-        {"fresh", no_argument, NULL, 'F'},         {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},    {"trace", no_argument, NULL, 't'},
-        {"seeds", required_argument, NULL, 'S'},   {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {"byzantine", no_argument, NULL, 'b'},
-        {"liars", required_argument, NULL, 'l'},   {"cells", no_argument, NULL, 'c'},
-        {"successive", no_argument, NULL, 'U'},    {"zookeeper", no_argument, NULL, 'z'},
-        {"search", no_argument, NULL, 'r'},        {"clients", required_argument, NULL, 'C'},
-        {"balanced", no_argument, NULL, 'A'},      {"count", no_argument, NULL, 'o'},
-        {"lines", no_argument, NULL, 'L'},         {NULL, 0, NULL, 0},
+        {"runs", required_argument, NULL, 'n'},
+        {"minutes", required_argument, NULL, 'm'},
+        {"seconds", required_argument, NULL, 'e'},
+        {"first", required_argument, NULL, 'f'},
+        {"fresh", no_argument, NULL, 'F'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},
+        {"trace", no_argument, NULL, 't'},
+        {"seeds", required_argument, NULL, 'S'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"help", no_argument, NULL, 'h'},
+        {"byzantine", no_argument, NULL, 'b'},
+        {"liars", required_argument, NULL, 'l'},
+        {"cells", no_argument, NULL, 'c'},
+        {"successive", no_argument, NULL, 'U'},
+        {"zookeeper", no_argument, NULL, 'z'},
+        {"search", no_argument, NULL, 'r'},
+        {"clients", required_argument, NULL, 'C'},
+        {"balanced", no_argument, NULL, 'A'},
+        {"count", no_argument, NULL, 'o'},
+        {"lines", no_argument, NULL, 'L'},
+        {"once", no_argument, NULL, 'O'},
+        {NULL, 0, NULL, 0},
     };
     uint64_t v = 0;
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;) {
@@ -130,6 +143,9 @@ static int parse(int argc, char **argv, struct options *o)
             break;
         case 't':
             o->trace = true;
+            break;
+        case 'O':
+            o->once = true;
             break;
         case 'S':
             o->seeds = optarg;
@@ -181,6 +197,8 @@ static int parse(int argc, char **argv, struct options *o)
         return complain("too many arguments");
     if (o->trace && !o->has_seed)
         return complain("--trace needs --seed");
+    if (o->once && !o->has_seed)
+        return complain("--once needs --seed");
     if (o->liars >= 0 && !o->byzantine)
         return complain("--liars needs --byzantine");
     if (o->liars == LIARS_SUCCESSIVE && !o->byzantine)
@@ -219,7 +237,7 @@ static int run_one(const struct options *o, const char *program)
     fflush(stdout);
     signal(SIGABRT, on_abort);
     signal(SIGSEGV, on_abort);
-    outcome_of(&o->simulator, o->seed, true, o->trace ? stdout : NULL, &outcome);
+    outcome_of(&o->simulator, o->seed, !o->once, o->trace ? stdout : NULL, &outcome);
     if (outcome.verdict != VERDICT_OK) {
         printf("%s failure after %.3f s of virtual time: %s\n", verdict_text(outcome.verdict),
                (double)outcome.virtual_ns / 1e9, outcome.what);
