@@ -78,12 +78,26 @@ static void take_chosen(struct cluster *c, int i, struct paxos_effects *out)
     }
 }
 
+/* The codec sends only the first slot of these messages, and numbers the entries from there. */
+static void check_send(const struct paxos_send *send)
+{
+    const struct message *m = &send->message;
+    uint64_t first = m->kind == MESSAGE_ACCEPT ? m->previous_slot + 1 : m->first_slot;
+
+    CU_ASSERT_EQUAL_FATAL(send->to_mask >> PAXOS_MEMBERS_MAX, 0);
+    if (m->kind != MESSAGE_ACCEPT && m->kind != MESSAGE_FETCHED)
+        return;
+    for (uint32_t n = 0; n < m->entries_count; n++)
+        CU_ASSERT_EQUAL_FATAL(m->entries[n].slot, first + n);
+}
+
 static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
 {
     struct machine *m = &c->machines[i];
 
     if (out->halt != NULL)
         m->halted = out->halt;
+    m->members_changed |= out->members_changed;
     for (uint32_t k = 0; k < out->notes_count; k++)
         m->notes_mask |= UINT64_C(1) << out->notes[k].kind;
     if (out->save_positions) {
@@ -97,6 +111,7 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
         out->persists[k].entry.value = NULL;
     }
     for (uint32_t k = 0; k < out->sends_count; k++) {
+        check_send(&out->sends[k]);
         for (int to = 0; to < c->count; to++) {
             struct letter *l = &c->letters[c->letters_count];
             const struct message *sent = &out->sends[k].message;
@@ -121,15 +136,23 @@ static void carry_out(struct cluster *c, int i, struct paxos_effects *out)
     }
 }
 
-/* Reads are answered at once, from the disk. */
+void cluster_read(struct cluster *c, int i, struct paxos_read read)
+{
+    struct paxos_event e = {.kind = PAXOS_EVENT_LOG_READ, .token = read.token};
+
+    CU_ASSERT_TRUE_FATAL(read.first_slot > 0 && read.first_slot <= read.last_slot &&
+                         read.bytes_max > 0);
+    e.entries = &c->machines[i].log[read.first_slot - 1];
+    e.entries_count = (uint32_t)(read.last_slot - read.first_slot + 1);
+    cluster_step(c, i, &e);
+}
+
 static void answer_reads(struct cluster *c, int i, const struct paxos_effects *out)
 {
     for (uint32_t k = 0; k < out->reads_count; k++) {
-        struct paxos_event e = {.kind = PAXOS_EVENT_LOG_READ, .token = out->reads[k].token};
-
-        e.entries = &c->machines[i].log[out->reads[k].first_slot - 1];
-        e.entries_count = (uint32_t)(out->reads[k].last_slot - out->reads[k].first_slot + 1);
-        cluster_step(c, i, &e);
+        c->machines[i].last_read = out->reads[k];
+        if (!c->machines[i].reads_stuck)
+            cluster_read(c, i, out->reads[k]);
     }
 }
 
@@ -180,13 +203,16 @@ void cluster_start(struct cluster *c, int i)
         config.ids[k] = (uint32_t)k + 1;
     if (m->record != NULL)
         config.record = blob_slice(m->record);
+    if (c->configure != NULL)
+        c->configure(&config);
     CHECK(paxos_new(&config, &m->paxos, &why) == ERR_OK);
     paxos_effects_init(&out);
     if (m->floor != 0 && m->membership.length > 0)
         CHECK(paxos_load_checkpoint(m->paxos, m->floor, buffer_slice(&m->membership), &why) ==
               ERR_OK);
     m->applied_count = m->floor;
-    for (uint64_t slot = m->floor; slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL; slot++) {
+    for (uint64_t slot = m->floor;
+         slot < CLUSTER_TAKEN_MAX && m->log[slot].value != NULL && !config.log_damaged; slot++) {
         CHECK(paxos_load(m->paxos, &m->log[slot]) == ERR_OK);
         take_chosen(c, i, &out);
     }
@@ -276,8 +302,15 @@ struct cluster *cluster_new(int count)
 
 struct cluster *cluster_new_at(int count, uint32_t level)
 {
+    return cluster_new_with(count, level, NULL);
+}
+
+struct cluster *cluster_new_with(int count, uint32_t level,
+                                 void (*configure)(struct paxos_config *))
+{
     struct cluster *c = check_calloc(1, sizeof *c);
 
+    c->configure = configure;
     c->count = c->founders = count;
     c->now_ns = NS_PER_S;
     for (int i = 0; i < count; i++) {

@@ -23,6 +23,7 @@ struct machine {
     struct paxos *paxos; /* NULL: down */
     bool disk_full;      /* what it hands out finds no space */
     bool disk_stuck;     /* what it hands out does not become durable */
+    bool reads_stuck;    /* reads of its log are not answered */
     bool paused;         /* does nothing, and what is sent to it waits */
     uint32_t cut_mask;   /* members (by index) that it neither hears nor reaches */
     uint64_t incarnation;
@@ -46,6 +47,8 @@ struct machine {
     uint64_t applied_count;
     const char *halted;
     uint64_t notes_mask; /* the kinds of notes that it has logged */
+    struct paxos_read last_read;
+    bool members_changed; /* it has told its host so */
 };
 
 /* A machine's disk at one moment; it owns its references. */
@@ -64,10 +67,13 @@ struct cluster {
     int letters_count;
     int delay_ms; /* of each letter, beyond the step of 1 ms that it takes anyway */
     bool (*intercept)(struct cluster *c, struct letter *l); /* true: the letter is lost */
+    void (*configure)(struct paxos_config *config); /* edits the settings at each start; or NULL */
 };
 
 struct cluster *cluster_new(int count);
 struct cluster *cluster_new_at(int count, uint32_t level);
+struct cluster *cluster_new_with(int count, uint32_t level,
+                                 void (*configure)(struct paxos_config *));
 /* Adds a machine as a learner, with a snapshot of the leader. Returns its index. */
 int cluster_join(struct cluster *c, int leader);
 void cluster_propose_list(struct cluster *c, int leader, const struct cell_config *list);
@@ -94,6 +100,8 @@ bool cluster_propose(struct cluster *c, int i, const char *value);
 /* Whether machine i applied this value. */
 bool cluster_applied(const struct cluster *c, int i, const char *value);
 int cluster_applied_by(const struct cluster *c, const char *value);
+/* Answers a read from the machine's disk. */
+void cluster_read(struct cluster *c, int i, struct paxos_read read);
 /* Any event, now. */
 void cluster_step(struct cluster *c, int i, struct paxos_event *e);
 /* Feeds one message as if it came from `from`. */

@@ -268,6 +268,52 @@ static void test_acceptor__a_learned_row_keeps_its_ballot_but_not_below_the_row_
     end();
 }
 
+/* A recovery takes a row of a lower ballot for superseded, unless a later row says that it is
+ * chosen. */
+static void
+test_acceptor__a_learned_row_keeps_a_higher_ballot_and_says_what_was_chosen_before_it(void)
+{
+    struct log_entry fetched = {.slot = 1, .ballot = 15, .kind = ENTRY_NOOP, .value = blob_new(0)};
+
+    begin();
+    acceptor_promise(&a, 10, &out);
+    accept_in_step(1, "one");
+    acceptor_promise(&a, 20, &out);
+    acceptor_learn(&a, &fetched, &out);
+    CU_ASSERT_EQUAL(log_get(&a.log, 1)->ballot, 15);
+    fetched.slot = 2;
+    acceptor_learn(&a, &fetched, &out);
+    CU_ASSERT_EQUAL(out.persists[out.persists_count - 1].entry.chosen, 1);
+    blob_unref(fetched.value);
+    end();
+}
+
+static void test_acceptor__rows_that_a_snapshot_replaced_are_not_written_again(void)
+{
+    begin();
+    acceptor_promise(&a, 10, &out);
+    accept_in_step(1, "one");
+    acceptor_install(&a, 1, &out);
+    acceptor_full(&a, 2);
+    paxos_effects_clear(&out);
+    acceptor_retry(&a, &out);
+    CU_ASSERT_EQUAL_FATAL(out.persists_count, 1);
+    CU_ASSERT_EQUAL(out.persists[0].kind, PAXOS_PERSIST_FLOOR);
+    end();
+}
+
+static void test_acceptor__a_row_that_was_cut_is_not_reported_as_logged(void)
+{
+    begin();
+    acceptor_promise(&a, 10, &out);
+    accept_in_step(1, "one");
+    acceptor_chosen(&a, 1);
+    CU_ASSERT_TRUE(acceptor_logged(&a, 1));
+    acceptor_cut(&a, 1, &out);
+    CU_ASSERT_FALSE(acceptor_logged(&a, 1));
+    end();
+}
+
 static const struct test_case cases[] = {
     TEST(test_acceptor__a_cut_is_handed_out_once_and_rises_only),
     TEST(test_acceptor__a_state_taken_over_keeps_the_promise_and_what_was_accepted_behind_it),
@@ -283,6 +329,9 @@ static const struct test_case cases[] = {
     TEST(test_acceptor__a_learned_row_keeps_its_ballot_but_not_below_the_row_it_replaces),
     TEST(test_acceptor__what_found_no_space_is_handed_out_again),
     TEST(test_acceptor__no_promise_while_a_lease_or_the_restart_wait_is_on),
+    TEST(test_acceptor__a_learned_row_keeps_a_higher_ballot_and_says_what_was_chosen_before_it),
+    TEST(test_acceptor__rows_that_a_snapshot_replaced_are_not_written_again),
+    TEST(test_acceptor__a_row_that_was_cut_is_not_reported_as_logged),
 };
 
 int main(int argc, char **argv)
