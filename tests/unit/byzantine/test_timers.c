@@ -278,6 +278,27 @@ static void test_timers__a_follower_is_ready_among_four_whatever_it_suspects(voi
     solo_free(s);
 }
 
+/* The timers of the servers differ, and a client needs equal answers from them. */
+static void test_timers__a_listing_shows_the_whole_length_of_a_lock_delay(void)
+{
+    struct solo *s = solo_new();
+    Coord__V1__ListLocks locks = COORD__V1__LIST_LOCKS__INIT;
+
+    (void)holder_of(s, DELAY_MS);
+    CU_ASSERT_TRUE_FATAL(receipts(s, INPUT_LEASE_OVER, TTL_MS + SLACK_MS));
+    decide(s, &s->over);
+    solo_pass(s, SLACK_MS);
+    struct caller reader = caller_open(s, "user:b", 2);
+
+    locks.path = (char *)(uintptr_t) "/";
+    const Coord__V1__Answer *answer =
+        caller_ask(&reader, READ_OF(s, LOCKS, locks))->items[0]->answered->answer;
+
+    CU_ASSERT_EQUAL_FATAL(answer->locks->n_locks, 1);
+    CU_ASSERT_EQUAL(answer->locks->locks[0]->delay_left_ms, DELAY_MS);
+    solo_free(s);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -294,6 +315,7 @@ int main(int argc, char **argv)
         TEST(test_timers__messages_without_stamps_do_not_turn_the_time_back),
         TEST(test_timers__a_step_of_all_wall_clocks_ends_no_kept_lock_early),
         TEST(test_timers__a_follower_is_ready_among_four_whatever_it_suspects),
+        TEST(test_timers__a_listing_shows_the_whole_length_of_a_lock_delay),
     };
 
     return run_suite("timers", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -97,6 +97,7 @@ static void start(struct bench *b)
     config.level = b->level;
     config.state_bytes_max = b->state_bytes_max;
     config.distrusts_clocks = b->distrusts_clocks;
+    config.turn_work = b->turn_work;
     for (uint32_t i = 0; i < b->members_count; i++) {
         config.members[i].id = i + 1;
         memcpy(config.members[i].address, "host:1", sizeof "host:1");
@@ -172,6 +173,12 @@ void bench_crash_and_restart(struct bench *b)
 {
     replica_free(b->replica);
     start(b);
+}
+
+void bench_restart(struct bench *b)
+{
+    bench_crash_and_restart(b);
+    bench_run_until_serving(b);
 }
 
 void bench_run(struct bench *b, int ms)

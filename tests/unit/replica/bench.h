@@ -22,6 +22,7 @@ struct bench {
     uint32_t members_count, lease_ms, level;
     uint64_t state_bytes_max; /* from the next start on */
     bool distrusts_clocks;    /* likewise */
+    uint32_t turn_work;       /* likewise */
     int64_t now_ns, wake_at_ns;
     int64_t unread_ns; /* for TIME */
     bool keeps_round;  /* only bench_wake and bench_run end a round, and only one */
@@ -40,6 +41,8 @@ struct bench *bench_new_at(uint32_t level);
 void bench_wake(struct bench *b);
 void bench_free(struct bench *b);
 void bench_crash_and_restart(struct bench *b);
+/* Restarts it, and lets time pass until it serves. */
+void bench_restart(struct bench *b);
 /* Lets time pass, in steps of at most 10 ms. */
 void bench_run(struct bench *b, int ms);
 /* The disk, from stuck to instant: what was handed out is durable now. */

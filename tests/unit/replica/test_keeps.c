@@ -224,6 +224,62 @@ static void test_keeps__an_outage_counts_after_a_month_of_links_or_with_a_dead_m
     }
 }
 
+static void test_keeps__an_outage_counts_also_for_a_reading_from_a_checkpoint(void)
+{
+    begin(0);
+    c->config.checkpoint_slots = 1;
+    restart_all(0);
+    CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/b", ""), COORD__V1__STATUS__OK);
+    cell_run(c, 500);
+    restart_all(15000);
+    ends_within(2 * LATE_MS); /* each restart allows for rounding and drift */
+}
+
+static void
+test_keeps__a_step_of_all_wall_clocks_does_not_end_it_early_after_links_were_renewed(void)
+{
+    begin(0);
+    c->wall_offset_ms += HOUR_MS;
+    cell_crash(c, 2);
+    cell_start(c, 2);
+    cell_crash(c, 0);
+    cell_start(c, 0);
+    CU_ASSERT_EQUAL(cell_leader(c), 1);
+    ends_within(PAXOS_LEASE_MS_DEFAULT);
+}
+
+/* The time left of the first holder, as this member lists it. */
+static uint64_t listed_left_ms(int i)
+{
+    Coord__V1__ExecuteRequest m = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    Coord__V1__ListLocks locks = COORD__V1__LIST_LOCKS__INIT;
+    uint64_t stream = cell_open(c, i, REPLICA_STREAM_EXECUTE);
+
+    locks.path = (char *)"/";
+    read.freshness = COORD__V1__FRESHNESS__STALE;
+    read.op_case = COORD__V1__READ__OP_LOCKS;
+    read.locks = &locks;
+    m.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    m.read = &read;
+    cell_send(c, stream, &m.base);
+    const Coord__V1__Answer *answer = admin_answer(c, stream);
+
+    CU_ASSERT_FATAL(answer->body_case == COORD__V1__ANSWER__BODY_LOCKS &&
+                    answer->locks->n_locks == 1);
+    return answer->locks->locks[0]->holders[0]->lease_left_ms;
+}
+
+static void test_keeps__only_the_leader_lists_the_time_that_is_left(void)
+{
+    begin(0);
+    uint64_t left_ms = listed_left_ms(0);
+
+    CU_ASSERT_TRUE(left_ms > KEEP_MS / 2 && left_ms < KEEP_MS);
+    CU_ASSERT_EQUAL(listed_left_ms(1), 0);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -238,6 +294,9 @@ int main(int argc, char **argv)
         TEST(test_keeps__fast_clocks_that_were_corrected_do_not_prolong_it),
         TEST(test_keeps__one_drifting_clock_does_not_end_it_early),
         TEST(test_keeps__an_outage_counts_after_a_month_of_links_or_with_a_dead_member),
+        TEST(test_keeps__an_outage_counts_also_for_a_reading_from_a_checkpoint),
+        TEST(test_keeps__a_step_of_all_wall_clocks_does_not_end_it_early_after_links_were_renewed),
+        TEST(test_keeps__only_the_leader_lists_the_time_that_is_left),
     };
     return run_suite("keeps", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -186,6 +186,19 @@ static void test_witness__it_needs_the_option_and_level_4(void)
     }
 }
 
+static void test_witness__only_the_user_that_opened_the_session_reports_its_death(void)
+{
+    struct cell *c = admin_cell_new(3, LEVEL_BOUNDS);
+
+    c->principal = "alice";
+    struct cell_session s = open_session(c, NONCE, true);
+
+    c->principal = "bob";
+    CU_ASSERT_EQUAL(report(c, s), COORD__V1__STATUS__PERMISSION);
+    CU_ASSERT_TRUE(exists(c, s));
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -194,6 +207,7 @@ int main(int argc, char **argv)
         TEST(test_witness__it_outlasts_leaders_and_the_attaches_of_its_holder),
         TEST(test_witness__it_is_refused_once_another_process_has_attached),
         TEST(test_witness__it_needs_the_option_and_level_4),
+        TEST(test_witness__only_the_user_that_opened_the_session_reports_its_death),
     };
     return run_suite("witness", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
