@@ -297,6 +297,73 @@ static void test_state_ledger__its_bytes_come_and_go(void)
     lab_release(&l);
 }
 
+/* Like save, for changes in any order. A checkpoint that was lost may have lacked a removed key. */
+static void save_any(void *context, struct slice key, struct slice value)
+{
+    struct checkpoint *c = context;
+    buffer_clear(&c->last_key);
+    CU_ASSERT_TRUE_FATAL(key.length > 0);
+    if (value.data != NULL || avl_find(&c->rows, &key, compare_row) != NULL)
+        save(c, key, value);
+}
+
+static void test_ledger__checkpoints_that_are_saved_and_lost_in_any_order_miss_no_change(void)
+{
+    struct script script;
+    struct checkpoint c = {.rows = AVL_INIT};
+    struct state *s = state_new(lab_cell);
+    struct state_output out;
+    bool will_be_lost = false;
+    int ignored = 0;
+    lab_limit_history(s, LAB_HISTORY_BYTES);
+    script_init(&script, 7);
+    state_output_init(&out);
+    state_changes_begin(s, true);
+    for (int i = 0; i < 600; i++) {
+        struct buffer batch = script_next(&script, s);
+        state_apply(s, buffer_slice(&batch), &out);
+        buffer_release(&batch);
+        script_learn(&script, &out);
+        bool ends = prng_chance(&script.prng, 1, 4);
+        state_take_changes(s, ends ? SIZE_MAX : 200, will_be_lost ? count : save_any,
+                           will_be_lost ? (void *)&ignored : &c);
+        if (!ends)
+            continue;
+        if (will_be_lost) {
+            CU_ASSERT_TRUE(state_changes_lost(s));
+        } else {
+            state_changes_saved(s);
+            CU_ASSERT_TRUE_FATAL(has_all(&c, s));
+        }
+        will_be_lost = prng_chance(&script.prng, 1, 2);
+        state_changes_begin(s, true);
+    }
+    checkpoint_release(&c);
+    state_output_release(&out);
+    script_release(&script);
+    state_free(s);
+}
+
+static void test_ledger__removals_are_handed_over_in_bounded_pieces_and_once(void)
+{
+    struct lab l;
+    lab_init(&l);
+    uint64_t one = lab_open(&l, 1), two = lab_open(&l, 2);
+    CU_ASSERT_EQUAL(lab_create_ephemeral(&l, one, "/a"), ERR_OK);
+    CU_ASSERT_EQUAL(lab_create_ephemeral(&l, one, "/b"), ERR_OK);
+    state_clean(l.state);
+    CU_ASSERT_EQUAL(lab_end(&l, one), ERR_OK);
+    while (state_changes(l.state) > 0) {
+        int taken = 0;
+        state_take_changes(l.state, 1, count, &taken);
+        CU_ASSERT_EQUAL_FATAL(taken, 1);
+    }
+    CU_ASSERT_EQUAL(lab_end(&l, two), ERR_OK);
+    state_clean(l.state);
+    CU_ASSERT_EQUAL(state_changes(l.state), 0);
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -307,6 +374,8 @@ int main(int argc, char **argv)
         TEST(test_ledger__a_large_checkpoint_that_is_lost_returns_in_pieces),
         TEST(test_ledger__the_hash_forgets_what_was_undone),
         TEST(test_state_ledger__its_bytes_come_and_go),
+        TEST(test_ledger__checkpoints_that_are_saved_and_lost_in_any_order_miss_no_change),
+        TEST(test_ledger__removals_are_handed_over_in_bounded_pieces_and_once),
     };
     return run_suite("state ledger", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

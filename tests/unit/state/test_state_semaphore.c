@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/state/acl.h"
 #include "coordd/state/semaphore.h"
 #include "tests/support/runner.h"
 #include "tests/unit/state/lab.h"
@@ -198,6 +199,93 @@ static void test_semaphore__the_search_for_a_permit_is_bounded(void)
     lab_release(l);
 }
 
+static void test_semaphore__the_permits_and_lists_of_a_neighbour_do_not_count(void)
+{
+    begin();
+    TAKEN(lab_permit(l, 1, 1, "/t", 1, true));
+    TAKEN(lab_create_parents(l, 0, "/s/a"));
+    l->level = STATE_STOPS_LEVEL;
+    TAKEN(lab_allow(l, "/", ACL_WRITE));
+    TAKEN(lab_allow(l, "/t/permit-1-of-1", ACL_NONE));
+    l->principal = "alice";
+    TAKEN(apply(lab_open(l, SESSIONS + 1), 1));
+    lab_release(l);
+}
+
+static void test_semaphore__the_caller_needs_the_right_to_every_permit(void)
+{
+    begin();
+    TAKEN(lab_create_parents(l, 0, "/s/permit-1-of-2"));
+    TAKEN(lab_create(l, 0, "/s/permit-2-of-2", ""));
+    l->level = STATE_STOPS_LEVEL;
+    TAKEN(lab_allow(l, "/", ACL_WRITE));
+    TAKEN(lab_allow(l, "/s/permit-1-of-2", ACL_READ));
+    TAKEN(lab_allow(l, "/s/permit-2-of-2", ACL_WRITE));
+    l->principal = "alice";
+    CU_ASSERT_EQUAL(apply(lab_open(l, SESSIONS + 1), 2), ERR_PERMISSION);
+    lab_release(l);
+}
+
+static void test_semaphore__a_permit_is_exclusive_has_no_content_and_is_not_ephemeral(void)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__Acquire op = COORD__V1__ACQUIRE__INIT;
+    char why[200];
+
+    c.session = c.seq = op.handle = 1;
+    c.op_case = COORD__V1__COMMAND__OP_ACQUIRE;
+    c.acquire = &op;
+    op.path = (char *)"/s";
+    op.permits = 1000;
+    op.mode = COORD__V1__LOCK_MODE__LOCK_SHARED;
+    CU_ASSERT_EQUAL(state_check_command(&c, why, sizeof why), ERR_INVALID);
+    op.mode = COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+    CU_ASSERT_EQUAL(state_check_command(&c, why, sizeof why), ERR_OK);
+    op.on_grant_case = COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+    CU_ASSERT_EQUAL(state_check_command(&c, why, sizeof why), ERR_INVALID);
+    begin();
+    TAKEN(lab_create(l, 0, "/s", ""));
+    TAKEN(lab_create_ephemeral(l, 1, "/s/permit-1-of-1"));
+    CU_ASSERT_EQUAL(apply(2, 1), ERR_INVALID);
+    lab_release(l);
+}
+
+/* It may pass only the waiters that have come behind an applicant. */
+static void test_semaphore__a_shared_stop_does_not_pass_a_waiter_from_before_the_applicants(void)
+{
+    begin();
+    TAKEN(apply(1, 1));
+    TAKEN(lab_share(l, 2, 1, "/s"));
+    WAITS(lab_acquire(l, 3, 1, "/s"));
+    WAITS(apply(4, 1));
+    WAITS(lab_acquire(l, 5, 1, "/s"));
+    l->level = STATE_OVERTAKES_LEVEL;
+    CU_ASSERT_EQUAL(lab_acquire_as(l, 6, 1, "/s", COORD__V1__LOCK_MODE__LOCK_SHARED, false, 0),
+                    ERR_LOCK_HELD);
+    lab_release(l);
+}
+
+/* The leader closes a batch by this weight, so that no member applies it for too long. */
+static void test_semaphore__a_release_that_lets_many_in_is_heavy(void)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__Release op = COORD__V1__RELEASE__INIT;
+
+    c.op_case = COORD__V1__COMMAND__OP_RELEASE;
+    c.release = &op;
+    op.path = (char *)"/s";
+    for (int applies = 0; applies <= 1; applies++) {
+        begin();
+        TAKEN(lab_create(l, 0, "/s", ""));
+        TAKEN(stop(1));
+        uint64_t light = state_command_weight(l->state, &c);
+        for (uint64_t i = 2; i <= SESSIONS; i++)
+            WAITS(applies ? apply(i, SESSIONS) : lab_share(l, i, 1, "/s"));
+        CU_ASSERT_TRUE(state_command_weight(l->state, &c) >= light + SESSIONS - 1);
+        lab_release(l);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -210,6 +298,11 @@ int main(int argc, char **argv)
         TEST(test_semaphore__a_transient_one_leaves_no_node),
         TEST(test_semaphore__bad_requests_are_refused_and_create_nothing),
         TEST(test_semaphore__the_search_for_a_permit_is_bounded),
+        TEST(test_semaphore__the_permits_and_lists_of_a_neighbour_do_not_count),
+        TEST(test_semaphore__the_caller_needs_the_right_to_every_permit),
+        TEST(test_semaphore__a_permit_is_exclusive_has_no_content_and_is_not_ephemeral),
+        TEST(test_semaphore__a_shared_stop_does_not_pass_a_waiter_from_before_the_applicants),
+        TEST(test_semaphore__a_release_that_lets_many_in_is_heavy),
     };
     return run_suite("state_semaphore", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/state/keep.h"
+#include "coordd/state/session.h"
 #include "tests/support/runner.h"
 #include "tests/unit/state/lab.h"
 
@@ -309,6 +311,54 @@ static void test_session__opening_wants_well_formed_terms(void)
     lab_release(&l);
 }
 
+static void test_session__a_secret_with_more_or_fewer_bytes_is_wrong(void)
+{
+    struct lab l;
+    uint8_t secret[STATE_SECRET_BYTES + 1] = {0};
+    lab_init(&l);
+    uint64_t s = lab_open(&l, 1);
+    memcpy(secret, l.answer->opened->secret.data, STATE_SECRET_BYTES);
+    for (size_t length = STATE_SECRET_BYTES - 1; length <= sizeof secret; length++)
+        CU_ASSERT_EQUAL(state_session_authentic(l.state, s, slice_of(secret, length)),
+                        length == STATE_SECRET_BYTES);
+    lab_release(&l);
+}
+
+static void test_session__questions_about_one_that_has_ended_have_answers(void)
+{
+    struct lab l;
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    lab_init(&l);
+    c.session = lab_open(&l, 1);
+    CU_ASSERT_PTR_NULL(state_keep_of(l.state, c.session));
+    CU_ASSERT_EQUAL(lab_end(&l, c.session), ERR_OK);
+    CU_ASSERT_FALSE(state_session_caches(l.state, c.session));
+    CU_ASSERT_FALSE(state_session_witnessed(l.state, c.session));
+    CU_ASSERT_TRUE(state_frees_all_answers(l.state, &c));
+    lab_release(&l);
+}
+
+static void test_session__a_write_frees_all_answers_only_if_it_acknowledges_each(void)
+{
+    static const struct {
+        uint64_t above, below;
+        bool frees;
+    } ranges[] = {{1, 4, true}, {2, 4, false}, {1, 3, false}, {1, 2, false}};
+    struct lab l;
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    lab_init(&l);
+    c.session = lab_open(&l, 1);
+    for (int i = 0; i < 3; i++)
+        CU_ASSERT_EQUAL(lab_put(&l, c.session, "/", "x"), ERR_OK);
+    c.lowest = 2;
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++) {
+        c.answered_above = ranges[i].above;
+        c.answered_below = ranges[i].below;
+        CU_ASSERT_EQUAL(state_frees_all_answers(l.state, &c), ranges[i].frees);
+    }
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -326,6 +376,9 @@ int main(int argc, char **argv)
         TEST(test_session__its_end_takes_everything_at_once),
         TEST(test_session__an_end_without_anything_to_take_raises_no_revision),
         TEST(test_session__opening_wants_well_formed_terms),
+        TEST(test_session__a_secret_with_more_or_fewer_bytes_is_wrong),
+        TEST(test_session__questions_about_one_that_has_ended_have_answers),
+        TEST(test_session__a_write_frees_all_answers_only_if_it_acknowledges_each),
     };
     return run_suite("state session", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

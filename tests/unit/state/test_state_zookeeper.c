@@ -412,6 +412,16 @@ static void test_zookeeper__a_restore_keeps_the_tree_and_ends_its_sessions(void)
     lab_release(&l);
 }
 
+static void test_zookeeper__a_tree_is_not_taken_for_a_permit(void)
+{
+    struct lab l;
+    begin(&l);
+    CU_ASSERT_EQUAL(lab_create(&l, 0, "/s", ""), ERR_OK);
+    CU_ASSERT_EQUAL(init(&l, "/s/permit-1-of-1", false), ERR_OK);
+    CU_ASSERT_EQUAL(lab_permit(&l, lab_open(&l, 2), 1, "/s", 1, true), ERR_INVALID);
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -427,6 +437,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__a_long_acl_counts_for_the_quota_of_bytes_at_each_node),
         TEST(test_zookeeper__the_acls_of_new_parents_do_not_count_for_a_quota_below_them),
         TEST(test_zookeeper__only_an_admin_of_the_cell_raises_its_revision_by_an_import),
+        TEST(test_zookeeper__a_tree_is_not_taken_for_a_permit),
     };
     return run_suite("state zookeeper", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

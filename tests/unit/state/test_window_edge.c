@@ -217,6 +217,43 @@ static void test_window__a_byzantine_cell_keeps_it_in_its_records(void)
     lose_two_links(true);
 }
 
+static void ask_for_a_late_answer(bool byzantine)
+{
+    enum { SMALL_WINDOW = 2, WAITS = 4, PUT = WAITS + 1 };
+    struct lab l;
+    struct slice answer;
+
+    lab_init(&l);
+    if (byzantine)
+        state_set_key_set(l.state, slice_of_string("term"));
+    lab_limit_window(l.state, SMALL_WINDOW);
+    uint64_t holder = lab_open(&l, 1), s = lab_open(&l, 2);
+    for (int i = 1; i <= WAITS; i++) {
+        CU_ASSERT_EQUAL(lab_create(&l, 0, lock_path(i), ""), ERR_OK);
+        CU_ASSERT_EQUAL(lab_acquire(&l, holder, (uint64_t)i, lock_path(i)), ERR_OK);
+        CU_ASSERT_EQUAL(lab_acquire(&l, s, (uint64_t)i, lock_path(i)), LAB_WAITS);
+    }
+    CU_ASSERT_EQUAL(lab_put(&l, s, "/", "x"), ERR_OK);
+    for (int i = 1; i <= WAITS; i++)
+        CU_ASSERT_EQUAL(lab_release_lock(&l, holder, (uint64_t)i, lock_path(i)), ERR_OK);
+    CU_ASSERT_EQUAL(state_session_seq(l.state, s, PUT, &answer) == STATE_SEQ_ANSWERED, !byzantine);
+    l.lowest[s] = PUT;
+    CU_ASSERT_EQUAL(lab_put(&l, s, "/", "y"), ERR_OK);
+    CU_ASSERT_EQUAL(state_session_seq(l.state, s, PUT, &answer) == STATE_SEQ_ANSWERED, !byzantine);
+    lab_release(&l);
+}
+
+static void test_window__only_later_writes_and_the_clients_word_end_an_answer_that_left_it(void)
+{
+    ask_for_a_late_answer(false);
+}
+
+/* All its servers must answer alike, also one that has just loaded its state. */
+static void test_window__a_byzantine_cell_keeps_no_answer_outside_its_records(void)
+{
+    ask_for_a_late_answer(true);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -224,6 +261,8 @@ int main(int argc, char **argv)
         TEST(test_window__a_byzantine_cell_keeps_it_in_its_records),
         TEST(test_window__what_left_it_is_in_no_record),
         TEST(test_window__however_often_the_link_is_lost_nothing_unheard_is_forgotten),
+        TEST(test_window__only_later_writes_and_the_clients_word_end_an_answer_that_left_it),
+        TEST(test_window__a_byzantine_cell_keeps_no_answer_outside_its_records),
     };
 
     return run_suite("window_edge", cases, sizeof cases / sizeof cases[0], argc, argv);
