@@ -64,6 +64,9 @@ static void note_send(struct bench *b, const struct client_effect *e)
         b->opens_count++;
         CHECK(m->open->nonce.len == sizeof b->nonce);
         memcpy(b->nonce, m->open->nonce.data, sizeof b->nonce);
+        snprintf(b->host, sizeof b->host, "%s", m->open->host);
+        b->pid = m->open->pid;
+        b->witnessed = m->open->witnessed;
     }
     if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH) {
         b->attaches_count++;
@@ -143,6 +146,11 @@ static void step(struct bench *b, struct client_event event)
     b->wake_at_ns = b->out.wake_at_ns;
     for (uint32_t i = 0; i < b->out.count; i++)
         note(b, &b->out.list[i]);
+}
+
+void bench_step(struct bench *b, struct client_event event)
+{
+    step(b, event);
 }
 
 void bench_init_with(struct bench *b, struct client_session_config config)

@@ -46,7 +46,10 @@ struct bench {
     int opens_count, attaches_count, beats_count, connects_count, disconnects_count;
     int beats_inside_count; /* of them: on the session's stream */
     int late_grants_count, sends_count;
-    uint8_t nonce[16];
+    uint8_t nonce[16]; /* of the last Open, as are the next three */
+    char host[16];
+    uint32_t pid;
+    bool witnessed;
     enum err state_status;
     int cache_requests_count;
     struct { /* the last of them */
@@ -78,6 +81,8 @@ void bench_init_with(struct bench *b, struct client_session_config config);
 void bench_release(struct bench *b);
 void bench_clear(struct bench *b);
 
+/* Any event, now. */
+void bench_step(struct bench *b, struct client_event event);
 /* Let time pass, with TIME whenever it was asked for. */
 void bench_wait_ms(struct bench *b, int64_t ms);
 /* Time passes without a step. The TIME that was missed comes with bench_resume. */

@@ -214,6 +214,60 @@ static void test_session_cache__too_much_begins_anew(void)
     bench_release(b);
 }
 
+static void test_session_cache__an_invalidation_is_acknowledged_once_and_without_a_new_lease(void)
+{
+    keep_one();
+    bench_clear(b);
+    invalidate(3, "/a");
+    CU_ASSERT_TRUE(b->cache.invalidated == 3 && b->cache.stamp == 0);
+    (void)bench_put(b, -1);
+    CU_ASSERT_EQUAL(b->cache_requests_count, 1);
+    bench_release(b);
+}
+
+static void test_session_cache__a_lease_with_a_stamp_that_was_not_sent_yet_is_ignored(void)
+{
+    keep_one();
+    grant(b->cache.stamp + (uint64_t)ms_to_ns(LEASE_MS));
+    CU_ASSERT_PTR_NULL(client_session_cached(b->session, "/a", b->now_ns + ms_to_ns(LEASE_MS)));
+    bench_release(b);
+}
+
+/* The end of a session removes its ephemeral nodes without waiting for its own copies. */
+static void test_session_cache__nothing_is_used_once_the_session_may_have_ended(void)
+{
+    keep_one();
+    (void)bench_close(b, -1);
+    CU_ASSERT_FALSE(is_kept("/a"));
+    bench_release(b);
+
+    bench_open(b);
+    b->now_ns += ms_to_ns(bench_safe_ms(b) - LEASE_MS / 2);
+    (void)bench_get_cached(b, "/a");
+    grant(b->cache.stamp);
+    answer("x");
+    CU_ASSERT_TRUE(is_kept("/a"));
+    b->now_ns += ms_to_ns(LEASE_MS * 3 / 4); /* the process sleeps */
+    CU_ASSERT_FALSE(is_kept("/a"));
+    CU_ASSERT_EQUAL(bench_safe_ms(b), 0);
+    bench_release(b);
+}
+
+static void test_session_cache__only_a_get_that_allows_it_asks_for_a_lease(void)
+{
+    Coord__V1__Read status = COORD__V1__READ__INIT;
+
+    bench_open(b);
+    (void)bench_get(b, -1);
+    status.cache = true;
+    bench_step(b, (struct client_event){.kind = CLIENT_EVENT_SUBMIT_READ,
+                                        .token = 1000,
+                                        .deadline_ns = NEVER_NS,
+                                        .read = &status});
+    CU_ASSERT_EQUAL(b->cache_requests_count, 0);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -225,6 +279,10 @@ int main(int argc, char **argv)
         TEST(test_session_cache__who_goes_on_with_a_session_says_that_nothing_is_kept),
         TEST(test_session_cache__in_jeopardy_nothing_is_kept),
         TEST(test_session_cache__too_much_begins_anew),
+        TEST(test_session_cache__an_invalidation_is_acknowledged_once_and_without_a_new_lease),
+        TEST(test_session_cache__a_lease_with_a_stamp_that_was_not_sent_yet_is_ignored),
+        TEST(test_session_cache__nothing_is_used_once_the_session_may_have_ended),
+        TEST(test_session_cache__only_a_get_that_allows_it_asks_for_a_lease),
     };
     return run_suite("session_cache", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -89,12 +89,23 @@ static void test_session_members__former_members_do_not_delay_a_failover(void)
     bench_release(b);
 }
 
+static void test_session_members__a_later_list_is_passed_on_to_the_caller(void)
+{
+    bench_open(b);
+    send_list(1, 2, "abd");
+    CU_ASSERT_PTR_NOT_NULL(b->out.members);
+    send_list(1, 1, "abc");
+    CU_ASSERT_PTR_NULL(b->out.members);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_session_members__a_later_list_replaces_only_learned_addresses),
         TEST(test_session_members__the_epoch_counts_before_the_version),
         TEST(test_session_members__former_members_do_not_delay_a_failover),
+        TEST(test_session_members__a_later_list_is_passed_on_to_the_caller),
     };
     return run_suite("session_members", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
