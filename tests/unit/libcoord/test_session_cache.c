@@ -268,6 +268,16 @@ static void test_session_cache__only_a_get_that_allows_it_asks_for_a_lease(void)
     bench_release(b);
 }
 
+static void test_session_cache__an_answer_is_not_kept_unless_its_read_allowed_that(void)
+{
+    keep_one();
+    invalidate(1, "/a");
+    (void)bench_get(b, -1);
+    answer("y");
+    CU_ASSERT_FALSE(is_kept("/a"));
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -283,6 +293,7 @@ int main(int argc, char **argv)
         TEST(test_session_cache__a_lease_with_a_stamp_that_was_not_sent_yet_is_ignored),
         TEST(test_session_cache__nothing_is_used_once_the_session_may_have_ended),
         TEST(test_session_cache__only_a_get_that_allows_it_asks_for_a_lease),
+        TEST(test_session_cache__an_answer_is_not_kept_unless_its_read_allowed_that),
     };
     return run_suite("session_cache", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -129,6 +129,27 @@ static void test_session_links__a_keepalive_whose_answer_is_read_late_is_followe
     bench_release(b);
 }
 
+static void test_session_links__without_endpoints_it_connects_nowhere(void)
+{
+    struct client_session *s = client_session_new(&(struct client_session_config){0});
+    struct client_effects out;
+
+    client_effects_init(&out);
+    client_session_step(s, &(struct client_event){.kind = CLIENT_EVENT_TIME, .now_ns = NS_PER_S},
+                        &out);
+    CU_ASSERT_EQUAL(out.count, 0);
+    client_effects_release(&out);
+    client_session_free(s);
+}
+
+static void test_session_links__a_session_that_has_shed_its_memory_can_still_be_freed(void)
+{
+    bench_open(b);
+    (void)bench_put(b, -1);
+    client_session_shed(b->session);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -140,6 +161,8 @@ int main(int argc, char **argv)
         TEST(test_session_links__it_says_when_its_lease_waits_for_an_answer),
         TEST(test_session_links__the_answer_to_an_earlier_keepalive_does_not_excuse_silence),
         TEST(test_session_links__a_keepalive_whose_answer_is_read_late_is_followed_by_the_next),
+        TEST(test_session_links__without_endpoints_it_connects_nowhere),
+        TEST(test_session_links__a_session_that_has_shed_its_memory_can_still_be_freed),
     };
 
     return run_suite("session_links", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -209,6 +209,25 @@ test_walls__a_wall_clock_that_steps_back_widens_the_range_and_an_absurd_one_does
     solo_end();
 }
 
+static void test_copy__the_leader_shares_its_table_also_while_writes_never_pause(void)
+{
+    int shared = 0;
+
+    solo_lead(cluster_new(3));
+    for (int ms = 0; ms < 3 * ROLLBACK_SHARE_EVERY_MS; ms++) {
+        CU_ASSERT_TRUE_FATAL(cluster_propose(solo.cluster, SELF, "x"));
+        cluster_run(solo.cluster, 1);
+        cluster_feed(solo.cluster, PEER, SELF,
+                     &(struct message){.kind = MESSAGE_ACCEPTED,
+                                       .ballot = solo.ballot,
+                                       .held = paxos_last_slot(solo_core())});
+        shared += solo_sent(OTHER, MESSAGE_POSITIONS) != NULL;
+        solo_run(0);
+    }
+    CU_ASSERT_TRUE(shared >= 3 && shared <= 5);
+    solo_end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -220,6 +239,7 @@ int main(int argc, char **argv)
         TEST(test_copy__it_waits_for_a_member_of_every_quorum_of_either_kind),
         TEST(test_copy__a_leader_that_was_heard_before_a_link_changed_does_not_shorten_the_wait),
         TEST(test_walls__a_wall_clock_that_steps_back_widens_the_range_and_an_absurd_one_does_not),
+        TEST(test_copy__the_leader_shares_its_table_also_while_writes_never_pause),
     };
 
     return run_suite("solo_copy", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -359,6 +359,28 @@ static void test_leader__it_yields_for_lack_of_space_only_after_a_while_and_to_o
     solo_end();
 }
 
+/* The followers answer and have quick disks, but no entry reaches them. */
+static void test_leader__one_that_gets_nothing_chosen_says_so_and_then_steps_down(void)
+{
+    bool said_unhealthy = false;
+
+    solo_lead(cluster_new(3));
+    CU_ASSERT_TRUE(cluster_propose(solo.cluster, SELF, "x"));
+    for (int ms = 0; ms <= (LEADER_STALL_LEASES + 1) * PAXOS_LEASE_MS_DEFAULT; ms += 100) {
+        solo_run(100);
+        const struct message *sent = solo_sent(PEER, MESSAGE_ACCEPT);
+        struct message m = accepted(solo.chosen);
+
+        said_unhealthy |= sent != NULL && !sent->healthy;
+        m.gap = true;
+        solo_say(PEER, m);
+        solo_say(OTHER, m);
+    }
+    CU_ASSERT_TRUE(said_unhealthy);
+    CU_ASSERT_NOT_EQUAL(paxos_role(solo_core()), PAXOS_LEADER);
+    solo_end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -380,6 +402,7 @@ int main(int argc, char **argv)
         TEST(test_leader__the_heir_is_the_member_with_the_longer_log),
         TEST(test_leader__a_backlog_from_memory_or_disk_is_sent_within_the_window),
         TEST(test_leader__it_yields_for_lack_of_space_only_after_a_while_and_to_one_with_space),
+        TEST(test_leader__one_that_gets_nothing_chosen_says_so_and_then_steps_down),
     };
 
     return run_suite("solo_leader", cases, sizeof cases / sizeof cases[0], argc, argv);

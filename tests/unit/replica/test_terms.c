@@ -230,9 +230,9 @@ static void test_terms__a_new_epoch_admits_clients_and_counts_lock_delays_only_a
     }
     int leader = next_leader();
 
-    cell_run(c, WAIT_MS - SOON_MS);
+    cell_run(c, WAIT_MS + SOON_MS);
     CU_ASSERT_FALSE(admits(leader) || has_admitted(leader));
-    cell_run(c, 2 * SOON_MS + LEASE_SLACK_MS);
+    cell_run(c, LEASE_SLACK_MS);
     CU_ASSERT_TRUE(admits(leader) && has_admitted(leader));
     CU_ASSERT_TRUE(is_delayed(leader, "/a"));
     cell_run(c, DELAY_MS);

@@ -307,6 +307,17 @@ static void test_timers__a_kept_lock_whose_end_found_no_room_ends_soon_after(voi
     bench_free(b);
 }
 
+static void test_timers__the_leader_sleeps_again_after_the_last_kept_lock(void)
+{
+    b = bench_new_at(LEVEL_LATEST);
+    struct bench_session s = holder(1, "/a", 0);
+
+    keep(&s, "/a", SOON_MS);
+    bench_run(b, KEEP_READING_EVERY_MS + SOON_MS);
+    CU_ASSERT_TRUE(b->wake_at_ns > b->now_ns);
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -320,6 +331,7 @@ int main(int argc, char **argv)
         TEST(test_timers__a_short_keep_that_is_applied_behind_a_later_end_ends_too),
         TEST(test_timers__rounding_to_milliseconds_does_not_end_a_kept_lock_early),
         TEST(test_timers__a_kept_lock_whose_end_found_no_room_ends_soon_after),
+        TEST(test_timers__the_leader_sleeps_again_after_the_last_kept_lock),
     };
 
     return run_suite("timers", cases, sizeof cases / sizeof cases[0], argc, argv);
