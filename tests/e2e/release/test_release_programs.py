@@ -374,6 +374,8 @@ class InterfacesOf011(InterfacesOf03):
 class Programs:
     """Each of these is one of (servers, program): both old; then one or both new."""
 
+    EXAMPLES = "lock", "election"
+
     @classmethod
     def setUpClass(cls):
         cls.OLD.build()
@@ -452,7 +454,8 @@ class Programs:
                 done = cell.run(["bash", "-e", "-u", "-o", "pipefail", "-c", block], 60, cwd=own.top,
                                 env={**own.environment(), "PATH": f"{programs}:{os.environ['PATH']}"})
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        for name, last in (("lock", (os.path.join(self.new.top, "lines"), "line")), ("election", ("me",))):
+        arguments = {"lock": (os.path.join(self.new.top, "lines"), "line"), "election": ("me",)}
+        for name, last in ((name, arguments[name]) for name in self.EXAMPLES):
             program = self.compile(name, os.path.join(self.OLD.tree, f"docs/examples/{name}.c"))
             for library in (self.OLD.lib, NEW_LIB):
                 done = cell.run([program, self.new.endpoints, *last],
@@ -487,6 +490,17 @@ class ProgramsOf05(ProgramsOf03):
 
 class ProgramsOfLast(ProgramsOf03):
     OLD, COMMANDS = release.LAST, ProgramsOf05.COMMANDS + COMMANDS_0_6
+    EXAMPLES = ("lock",)  # service.c has replaced election.c
+
+    def test_its_service_runs_with_either_library(self):
+        program = self.compile("service", os.path.join(self.OLD.tree, "docs/examples/service.c"))
+        for library in (self.OLD.lib, NEW_LIB):
+            environment = {**self.new.environment(), "LD_LIBRARY_PATH": library}
+            with cell.Running([program, "one", "here"], env=environment) as service:
+                for line in "members one=here", "leader here", "checkpoint ":
+                    cell.until(lambda: line in service.said(), 30, line)
+                service.process.terminate()
+                self.assertEqual(service.wait(), 0, service.complained())
 
 
 if __name__ == "__main__":

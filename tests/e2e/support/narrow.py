@@ -5,7 +5,7 @@ before it. What members say to each other and what clients say goes through thes
 carries as much as was last told by narrow(), in each direction.
 
     narrow.py PORT:PORT...    is the proxies: a line of its input is bytes a second (0 for no bound),
-                              a delay in milliseconds, and bytes a second on the way to the callers.
+                              a delay in milliseconds, and optionally another rate towards the callers.
                               It answers an empty line with the bytes that it has carried that way
 """
 
@@ -88,7 +88,8 @@ async def main(pairs):
         lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
     while line := await lines.readline():
         if line.strip():
-            Link.rate, Link.delay_ms, Link.back_rate = map(int, line.split())
+            Link.rate, Link.delay_ms, *back_rate = map(int, line.split())
+            Link.back_rate = back_rate[0] if back_rate else Link.rate
         else:
             print(Link.back_bytes, flush=True)
 
@@ -115,7 +116,7 @@ else:
             self.proxies.process.stdin.flush()
 
         def narrow(self, bytes_a_second, delay_ms=0):
-            self._tell(f"{bytes_a_second} {delay_ms} {bytes_a_second}")
+            self._tell(f"{bytes_a_second} {delay_ms}")
 
         def narrow_to_clients(self, bytes_a_second):
             self._tell(f"0 0 {bytes_a_second}")
