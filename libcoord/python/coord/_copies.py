@@ -36,9 +36,15 @@ class _FolderChanges(Source[None]):
     """The watch of a folder's copy in the library. A letter only says that the copy has events to apply."""
 
     path: bytes
-    folder: Any
+    folder: Any = None
+
+    def release(self) -> None:
+        """Frees the copy now, because it keeps its session and that session's witness."""
+        if self.folder is not None:
+            ffi.release(self.folder)
 
     def start(self, session: Any, again: bool, *rest: object) -> Any:
+        self.folder = ffi.gc(lib.folder_new(), lib.folder_unref)  # each attempt needs a copy of its own
         return lib.folder_watch_async(self.folder, session, self.path, False, lib.post_event, *rest)
 
     def preface(self, result: Any, first: Any, again: bool) -> list[None]:
@@ -51,23 +57,29 @@ class NodeFollower(Follower[NodeState]):
     subject = "node"
 
     async def _follow(self, watch: Queue[None]) -> None:
-        with ffi.gc(lib.folder_new(), lib.folder_unref) as folder:
-            await watch.open(_background.wait, None, _FolderChanges(self.path, folder), False)
-            revision = None
-            while not (watch.is_sealed or self.is_stopped):
-                while watch.take():
-                    pass
-                state = lib.folder_update(folder)
-                if state != lib.FOLDER_IS_WHOLE:
-                    self._fall_behind()
-                if state == lib.FOLDER_NEEDS_READ:
-                    await self._read(folder)
-                    revision = None
-                if state != lib.FOLDER_AWAITS_EVENT and (view := lib.folder_view(folder)).revision != revision:
-                    revision = view.revision
-                    self._publish(_state_of(view))
-                if state != lib.FOLDER_NEEDS_READ:
-                    await _background.wait(watch, None)
+        source = _FolderChanges(self.path)
+        try:
+            await watch.open(_background.wait, None, source, False)
+            await self._publish_views(watch, source.folder)
+        finally:
+            source.release()
+
+    async def _publish_views(self, watch: Queue[None], folder: Any) -> None:
+        revision = None
+        while not (watch.is_sealed or self.is_stopped):
+            while watch.take():
+                pass
+            state = lib.folder_update(folder)
+            if state != lib.FOLDER_IS_WHOLE:
+                self._fall_behind()
+            if state == lib.FOLDER_NEEDS_READ:
+                await self._read(folder)
+                revision = None
+            if state != lib.FOLDER_AWAITS_EVENT and (view := lib.folder_view(folder)).revision != revision:
+                revision = view.revision
+                self._publish(_state_of(view))
+            if state != lib.FOLDER_NEEDS_READ:
+                await _background.wait(watch, None)
 
     async def _read(self, folder: Any) -> None:
         await self.connection.call(

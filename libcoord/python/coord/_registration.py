@@ -109,7 +109,7 @@ class Keeping:
 
     def _delete_early(self) -> None:
         with mutex:
-            if self.runs and self.instance != self.deleted_early and not self.connection.inherited:
+            if self.runs and self.instance not in (0, self.deleted_early) and not self.connection.inherited:
                 self.deleted_early = self.instance
                 self.connection.delete_early(self.path, self.instance)
 
