@@ -9,7 +9,7 @@
 
 enum {
     /* A copy without readers is kept this long, for its clients' next requests. */
-    FOLDER_IDLE_MS = 10000,
+    FOLDER_IDLE_MS = 5000,
     FOLDERS_IDLE_MAX = 256, /* beyond it, the copy that was idle longest is dropped */
     /* Beyond it, idle copies are dropped. If that is not enough, a folder is read for each answer.
      */
