@@ -13,6 +13,7 @@ add_library(coord_service STATIC
     delays.c
     deliver.c
     epoch_wait.c
+    folder_events.c
     force.c
     incoming.c
     keeps.c

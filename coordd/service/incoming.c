@@ -198,9 +198,7 @@ void incoming_session(struct service *sv, struct client_stream *s, struct slice 
         return;
     }
     session_beats(sv, s, m);
-    if (m->folder_bytes_received > s->folder_bytes_received &&
-        m->folder_bytes_received <= s->folder_bytes_sent)
-        s->folder_bytes_received = m->folder_bytes_received;
+    folder_events_confirm(s, m->folder_position);
     if (m->cache != NULL && s->session != 0 && !s->closing)
         caches_request(sv, s, m->cache);
     for (size_t i = 0; i < m->n_requests && !s->closing; i++)

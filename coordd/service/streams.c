@@ -42,6 +42,7 @@ enum {
     EVENT_HANDLE = 8,
     EVENT_NOT_ELECTED = 9,
     EVENT_FOLDER = 10,
+    EVENT_FOLDER_POSITION = 11,
 };
 
 AVL_BY_NUMBER(by_id, struct client_stream, by_id, id)
@@ -343,8 +344,7 @@ static void put_slice(struct buffer *b, uint32_t field, struct slice bytes)
 
 void streams_event(struct service *sv, struct client_stream *s, const struct event_text *e)
 {
-    size_t folder_bytes =
-        e->folder == NULL ? 0 : coord__v1__folder_stat__get_packed_size(e->folder);
+    size_t folder_bytes = e->has_folder ? coord__v1__folder_stat__get_packed_size(&e->folder) : 0;
 
     if (s->closing || s->overflown)
         return;
@@ -358,7 +358,8 @@ void streams_event(struct service *sv, struct client_stream *s, const struct eve
                     wire_varint_size(EVENT_GENERATION, e->generation) +
                     wire_varint_size(EVENT_HANDLE, e->handle) +
                     wire_varint_size(EVENT_NOT_ELECTED, e->not_elected) +
-                    (e->folder == NULL ? 0 : wire_bytes_size(EVENT_FOLDER, folder_bytes)));
+                    (e->has_folder ? wire_bytes_size(EVENT_FOLDER, folder_bytes) : 0) +
+                    wire_varint_size(EVENT_FOLDER_POSITION, e->folder_position));
     wire_put_varint(&s->out, EVENT_WATCH, e->watch);
     wire_put_varint(&s->out, EVENT_KIND, e->kind);
     wire_put_varint(&s->out, EVENT_REVISION, e->revision);
@@ -368,10 +369,11 @@ void streams_event(struct service *sv, struct client_stream *s, const struct eve
     wire_put_varint(&s->out, EVENT_GENERATION, e->generation);
     wire_put_varint(&s->out, EVENT_HANDLE, e->handle);
     wire_put_varint(&s->out, EVENT_NOT_ELECTED, e->not_elected);
-    if (e->folder != NULL) {
+    if (e->has_folder) {
         wire_put_header(&s->out, EVENT_FOLDER, folder_bytes);
-        coord__v1__folder_stat__pack(e->folder, buffer_extend(&s->out, folder_bytes));
+        coord__v1__folder_stat__pack(&e->folder, buffer_extend(&s->out, folder_bytes));
     }
+    wire_put_varint(&s->out, EVENT_FOLDER_POSITION, e->folder_position);
     touched(sv, s);
 }
 

@@ -291,21 +291,6 @@ bool watches_touches(const struct watch *w, struct slice top)
            ((w->children || w->folder) && slice_equal(path_parent(top), name));
 }
 
-/* Returns whether the client of a folder's watch may apply an event of `revision` to its copy.
- * Today's access lists select the events, so a list that changed later may hide a part of that
- * revision. */
-static bool may_apply(const struct service *sv, const struct watch *w, uint64_t revision,
-                      struct slice value)
-{
-    const struct client_stream *s = w->stream;
-    bool is_window_full =
-        s->folder_bytes_sent - s->folder_bytes_received >= STREAM_FOLDER_WINDOW_BYTES;
-
-    return !(is_window_full && value.length > 0) &&
-           !state_history_acl_changed_since(sv->state, revision) &&
-           acl_allows(sv->state, s->principal, name_of(w->watched), ACL_READ);
-}
-
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
                   const struct state_event *change)
 {
@@ -315,7 +300,6 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
                                .revision = change->revision,
                                .stat = change->stat};
     struct slice path = change->path, content;
-    Coord__V1__FolderStat folder;
     uint64_t generation;
 
     if (path.length != w->watched->length)
@@ -326,13 +310,8 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
         !state_history_superseded(sv->state, change->revision, change->index))
         event.value = content;
     if (w->folder && kind != COORD__V1__EVENT__KIND__RESYNC &&
-        may_apply(sv, w, change->revision, event.value)) {
-        folder = state_folder_stat(sv->state, name_of(w->watched), change->revision);
-        event.folder = &folder;
-        s->folder_bytes_sent += event.value.length;
-    } else if (!w->value) {
+        !folder_events_complete(sv, s, name_of(w->watched), &event) && !w->value)
         event.value = slice_of(NULL, 0);
-    }
     budget_spend(&sv->budget, (s->out.length == 0 ? WORK_SEND : WORK_ITEM) +
                                   (event.path.length + event.value.length) / WORK_BYTES);
     streams_event(sv, s, &event);

@@ -149,6 +149,8 @@ void client_call_answered(struct client_session *s, const Coord__V1__Answered *a
         return;
     }
     prefetch_next(c);
+    if (answer->body_case == COORD__V1__ANSWER__BODY_LISTING)
+        s->awaits_listing = false;
     client_cache_answered(s, c, answer, a->cached);
     client_call_heard(s, c);
     if (status == ERR_THROTTLED)

@@ -206,10 +206,11 @@ struct client_session {
     uint64_t view;              /* the last SessionOpened.view */
     uint64_t old_view_revision; /* the highest that was seen before the view last changed */
     struct list watch_queue, watch_asked;
-    uint32_t lapsed_count; /* watches whose events or RESYNC are late; answers wait for them */
-    bool had_lapsed;       /* that count may have fallen in this step */
-    uint64_t folder_bytes_received;  /* on this link, as in coord.v1.SessionRequest */
-    uint64_t folder_bytes_confirmed; /* the last such count that was sent */
+    uint32_t lapsed_count;     /* watches whose events or RESYNC are late; answers wait for them */
+    bool had_lapsed;           /* that count may have fallen in this step */
+    uint64_t folder_position;  /* the last Event.folder_position on this link */
+    uint64_t folder_confirmed; /* the last one that was confirmed */
+    bool awaits_listing;       /* a value was withheld, and no folder has been read since */
 
     int64_t arena_busy_until_ns;
     struct arena arena;         /* what the last step's effects point into */
@@ -378,7 +379,7 @@ struct client_call *client_call_new(enum client_field field, const ProtobufCMess
 void client_wire_begin(struct client_session *s); /* Open or Attach */
 void client_wire_beat(struct client_session *s);  /* where beats_inside says */
 void client_wire_cache(struct client_session *s, const Coord__V1__CacheRequest *m);
-void client_wire_folder_bytes(struct client_session *s);
+void client_wire_folder_position(struct client_session *s);
 /* Adds a Request to the SEND that is being filled. */
 void client_wire_request(struct client_session *s, const uint8_t *body, size_t body_length,
                          uint64_t seq);

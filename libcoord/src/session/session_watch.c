@@ -20,9 +20,8 @@
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
-/* The client confirms the values of folders after this many bytes: a quarter of the server's
- * window. */
-enum { FOLDER_CONFIRM_BYTES = 32 * 1024 };
+/* The client confirms the values of folders after this many bytes. */
+enum { FOLDER_CONFIRM_BYTES = 1024 };
 
 AVL_BY_NUMBER(by_id, struct client_watch, node, id)
 
@@ -182,9 +181,10 @@ void client_watches_send(struct client_session *s)
     bool coming_back = s->link == CLIENT_LINK_BEGINNING && s->id != 0;
     if (s->link != CLIENT_LINK_ATTACHED && !coming_back)
         return;
-    if (s->folder_bytes_received - s->folder_bytes_confirmed >= FOLDER_CONFIRM_BYTES) {
-        client_wire_folder_bytes(s);
-        s->folder_bytes_confirmed = s->folder_bytes_received;
+    /* A confirmation before the listing would put further values on the line beside it. */
+    if (!s->awaits_listing && s->folder_position - s->folder_confirmed >= FOLDER_CONFIRM_BYTES) {
+        client_wire_folder_position(s);
+        s->folder_confirmed = s->folder_position;
     }
     for (struct list *at = s->watch_queue.next, *next; at != &s->watch_queue; at = next) {
         next = at->next;
@@ -316,8 +316,10 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         progress(s, event->revision);
         return;
     }
-    if (event->folder != NULL)
-        s->folder_bytes_received += event->value.len;
+    if (event->folder_position > s->folder_position) {
+        s->folder_position = event->folder_position;
+        s->awaits_listing |= event->folder == NULL;
+    }
     struct client_watch *w = watch_find(s, event->watch);
     if (w == NULL || !(w->answered || w->from_past) || is_old(w, event->revision))
         return;
@@ -331,7 +333,8 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
 
 void client_watches_unlinked(struct client_session *s)
 {
-    s->folder_bytes_received = s->folder_bytes_confirmed = 0;
+    s->folder_position = s->folder_confirmed = 0;
+    s->awaits_listing = false;
     for (struct avl_node *at = avl_first(&s->watches); at != NULL; at = avl_next(at)) {
         struct client_watch *w = container_of(at, struct client_watch, node);
         w->asked = false;

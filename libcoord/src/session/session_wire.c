@@ -19,7 +19,7 @@ enum {
     FIELD_CACHE = 6,
     FIELD_ANSWERED_ABOVE = 7,
     FIELD_ANSWERED_BELOW = 8,
-    FIELD_FOLDER_BYTES_RECEIVED = 10,
+    FIELD_FOLDER_POSITION = 10,
     /* coord.v1.Request */
     FIELD_SEQ = 5,
 };
@@ -156,10 +156,10 @@ void client_wire_cache(struct client_session *s, const Coord__V1__CacheRequest *
     field_put(buffer_extend(send_open(s, whole), whole), FIELD_CACHE, &m->base, length);
 }
 
-void client_wire_folder_bytes(struct client_session *s)
+void client_wire_folder_position(struct client_session *s)
 {
-    number_put(send_open(s, 1 + varint_length(s->folder_bytes_received)),
-               FIELD_FOLDER_BYTES_RECEIVED, s->folder_bytes_received);
+    number_put(send_open(s, 1 + varint_length(s->folder_position)), FIELD_FOLDER_POSITION,
+               s->folder_position);
 }
 
 static uint8_t *request_open(struct client_session *s, size_t body_length, uint64_t seq)

@@ -173,17 +173,35 @@ class Gateway(Case):
 
 
 class ThinLine(Case):
-    def test_a_thin_line_does_not_carry_every_version_of_a_large_value(self):
+    def test_a_thin_line_does_not_carry_every_version_of_a_value(self):
         self.c.set("/setting", "")
         viewer = self.viewer("follow", "/setting")
         viewer.line()
-        viewer.signal(signal.SIGSTOP)  # it confirms nothing, like a client whose line is full
-        before = self.cell.carried_to_clients()
-        for number in range(10):
-            self.c.set("/setting", f"{number}{LARGE}")
-        viewer.signal(signal.SIGCONT)
-        cell.until(lambda: viewer.latest()[""]["value"].startswith("9"), 20, "it has the last version")
-        self.assertLess(self.cell.carried_to_clients() - before, 2.1 * len(LARGE))
+        for value in "x" * 10000, LARGE:
+            viewer.signal(signal.SIGSTOP)  # it confirms nothing, like a client whose line is full
+            before = self.cell.carried_to_clients()
+            for number in range(10):
+                self.c.set("/setting", f"{number}{value}")
+            self.c.set("/setting", last := f"last{len(value)}{value}")
+            viewer.signal(signal.SIGCONT)
+            cell.until(lambda: viewer.latest()[""]["value"] == last[:32], 20, "it has the last version")
+            self.assertLess(self.cell.carried_to_clients() - before, 2 * len(value) + 8000)
+
+        reads = self.cell.reads()  # it has caught up, so values come with their events again
+        self.c.set("/setting", "end" + LARGE)
+        cell.until(lambda: viewer.latest()[""]["value"].startswith("end"), 20, "it has the next version")
+        self.assertEqual(self.cell.reads(), reads)
+
+    def test_a_close_of_the_cell_does_not_strand_the_close_of_a_registration(self):
+        own, writes = self.connect(), lambda: self.cell.gauge('coord_requests_total{kind="write"}')
+        registration, before = own.register("/member", "here"), writes()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool, self.assertRaises(coord.Error), own.lock("/block"):
+            self.cell.narrow(0, 300)
+            closing = pool.submit(registration.close)
+            cell.until(lambda: writes() > before + 1, 20, "the deletion has arrived, and its answer has not")
+            with self.assertNoLogs("coord", "ERROR"), concurrent.futures.ThreadPoolExecutor(1) as other:
+                other.submit(own.close).result()
+            closing.result(cell.deadline(5))
 
     def leaves_behind_a_large_value(self, start):
         """The value needs 50 s, and the lease is longer."""
@@ -250,6 +268,14 @@ class Quotas(unittest.TestCase):
             self.cell.ok("quota", "set", "--who", who, "rate=1000")
         for who, count in late.items():
             cell.until(lambda: count() == 0, 30, f"{who} is current again")
+
+    def test_a_python_copy_takes_the_spare_watch_of_a_registration(self):
+        self.cell.ok("quota", "set", "--who", "alice", "watches=8")
+        own = self.enterContext(coord.connect(self.cell.endpoints, tls=self.user("alice")))
+        own.register("/me", "here")
+        cell.until(lambda: own._connected().spare_watches.were_used, 20, "the registration watches its node")
+        copies = [own.follow_node(f"/node/{number}") for number in range(8)]
+        cell.until(lambda: all(copy.current for copy in copies), 20, "all copies are current")
 
     def test_unused_copies_give_their_watches_back_at_the_quota(self):
         self.cell.ok("quota", "set", "--who", "web", "watches=1")

@@ -5,6 +5,7 @@ Random transactions run side by side, while access lists change, followers pause
 
 import bisect
 import concurrent.futures
+import contextlib
 import os
 import random
 import signal
@@ -65,7 +66,7 @@ class Model:
 
 
 class Trial:
-    program = cell.COORDD
+    program, maxDiff = cell.COORDD, None
 
     def setUp(self):
         self.chance, self.model, self.count = random.Random(SEED), Model(), 0
@@ -105,7 +106,8 @@ class Trial:
         self.hidden ^= {name}
         path = f"{FOLDER}/{name}"
         self.cell.ok("acl", "set", path, "bob=read" if name in self.hidden else "known=read")
-        self.model.changes[int(self.cell.json("acl", "get", path)["revision"])] = self.hidden
+        lists = self.cell.json("acl", "get", path)["lists"]
+        self.model.changes[next(int(one["revision"]) for one in lists if one["path"] == path)] = self.hidden
 
     def burst(self, meanwhile=lambda: None):
         jobs = [self.pool.submit(self.elect, f"leader {self.count}")]
@@ -131,7 +133,9 @@ class Trial:
         nodes = self.model.at(self.model.revisions[-1])[0]
         children = {name: node[0] for name, node in nodes.items() if name}
         for viewer in self.viewers:
-            cell.until(lambda: self.nodes_of(viewer.latest()) == self.shown(nodes), 30, "a viewer has the latest state")
+            with contextlib.suppress(AssertionError):  # the next line shows the difference
+                cell.until(lambda: self.nodes_of(viewer.latest()) == self.shown(nodes), 30, "it has the latest state")
+            self.assertEqual(self.nodes_of(viewer.latest()), self.shown(nodes))
         state = coord.NodeState(nodes[""][0].encode(), {name: value.encode() for name, value in children.items()})
         cell.until(lambda: self.copy.current and self.copy.latest == state, 30, "Python has the latest state")
         for poller in self.pollers:

@@ -1,12 +1,13 @@
 /* test_folder_watches.c - what a watch with Watch.folder is told, and when its client must read. */
 #include <CUnit/CUnit.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "coordd/state/state.h"
 #include "tests/support/runner.h"
 #include "tests/unit/replica/bench.h"
 
-enum { EVENTS_MAX = 8, LARGE_BYTES = 100000 };
+enum { EVENTS_MAX = 8, VALUE_BYTES = 3000, MANY = 100 };
 
 static struct bench *b;
 static struct bench_session root, alice;
@@ -66,11 +67,11 @@ static void watch_folder(uint64_t known_revision)
     bench_send(b, alice.stream, &m.base);
 }
 
-static void confirm(uint64_t bytes)
+static void confirm(uint64_t position)
 {
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
 
-    m.folder_bytes_received = bytes;
+    m.folder_position = position;
     bench_send(b, alice.stream, &m.base);
 }
 
@@ -116,25 +117,59 @@ static void test_folder_watches__a_child_comes_with_its_value_and_a_grandchild_n
     end();
 }
 
-static void test_folder_watches__values_stop_until_the_client_confirms_them(void)
+static char *value(void)
 {
-    static char large[LARGE_BYTES + 1];
+    static char text[VALUE_BYTES + 1];
 
-    memset(large, 'x', LARGE_BYTES);
+    return memset(text, 'x', VALUE_BYTES);
+}
+
+static bool can_apply(size_t i)
+{
+    return events[i]->folder != NULL && events[i]->value.len == VALUE_BYTES;
+}
+
+static void test_folder_watches__values_stop_until_the_client_confirms_them_all(void)
+{
     begin();
     watch_folder(0);
-    confirm(5 * LARGE_BYTES); /* more than was sent, so it does not count */
-    for (int i = 0; i < 3; i++)
-        put("/f/a", large);
-    put("/f/b", "");
-    CU_ASSERT_EQUAL_FATAL(take_events(), 4);
-    CU_ASSERT(events[1]->value.len == LARGE_BYTES && events[1]->folder != NULL);
-    CU_ASSERT(events[2]->value.len == 0 && events[2]->folder == NULL);
-    CU_ASSERT_PTR_NOT_NULL(events[3]->folder);
-    confirm(LARGE_BYTES);
-    put("/f/a", large);
-    CU_ASSERT_EQUAL_FATAL(take_events(), 1);
-    CU_ASSERT(events[0]->value.len == LARGE_BYTES && events[0]->folder != NULL);
+    confirm(VALUE_BYTES); /* more than was sent, so it does not count */
+    put("/f/a", value());
+    put("/f/a", value());
+    put("/f/b", "small");
+    CU_ASSERT_EQUAL_FATAL(take_events(), 3);
+    CU_ASSERT(can_apply(0) && events[1]->value.len == 0 && events[1]->folder == NULL);
+    CU_ASSERT(events[2]->value.len == strlen("small") && events[2]->folder != NULL);
+    confirm(events[0]->folder_position);
+    put("/f/a", value());
+    CU_ASSERT_FATAL(take_events() == 1 && !can_apply(0));
+    confirm(events[0]->folder_position);
+    put("/f/a", value());
+    CU_ASSERT(take_events() == 1 && can_apply(0));
+    end();
+}
+
+static void test_folder_watches__a_transaction_passes_whole_and_a_large_folder_has_more_room(void)
+{
+    static char paths[MANY][16];
+    Coord__V1__Put puts[MANY];
+
+    for (size_t i = 0; i < MANY; i++) {
+        (void)snprintf(paths[i], sizeof paths[i], "/f/%zu", i);
+        coord__v1__put__init(&puts[i]);
+        puts[i].path = paths[i];
+        puts[i].create = 1;
+        puts[i].content = (ProtobufCBinaryData){VALUE_BYTES, (uint8_t *)value()};
+    }
+    begin();
+    bench_put_all(b, root.stream, ++seq, puts, MANY);
+    watch_folder(0);
+    for (int i = 0; i < 4; i++)
+        put("/f/0", value());
+    CU_ASSERT_FATAL(take_events() == 4 && can_apply(2) && !can_apply(3));
+    confirm(events[3]->folder_position);
+    bench_put_all(b, root.stream, ++seq, puts, EVENTS_MAX);
+    CU_ASSERT(take_events() == EVENTS_MAX && can_apply(EVENTS_MAX - 1));
     end();
 }
 
@@ -171,7 +206,8 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_folder_watches__a_child_comes_with_its_value_and_a_grandchild_not_at_all),
-        TEST(test_folder_watches__values_stop_until_the_client_confirms_them),
+        TEST(test_folder_watches__values_stop_until_the_client_confirms_them_all),
+        TEST(test_folder_watches__a_transaction_passes_whole_and_a_large_folder_has_more_room),
         TEST(test_folder_watches__a_replay_from_before_a_new_access_list_cannot_be_applied),
         TEST(test_folder_watches__a_readable_child_shows_nothing_of_a_hidden_folder),
     };

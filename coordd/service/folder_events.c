@@ -1,0 +1,60 @@
+/* folder_events.c - decides whether the client of a folder's watch gets an event that it can apply.
+ * Otherwise that client reads the folder.
+ *
+ * A reader has one listing in flight at a time, so it slows down with its line. Events do not. A
+ * window therefore bounds the values that the client has not confirmed by about the size of that
+ * listing. A withheld value counts too, so the window stays shut while the line is behind. */
+#include "coordd/service/inner.h"
+#include "coordd/state/acl.h"
+
+enum {
+    FOLDER_FREE_BYTES =
+        128, /* a value of this size costs about as much as its event, and is sent */
+    FOLDER_WINDOW_BYTES_MIN = 2048, /* twice what a client leaves unconfirmed */
+    FOLDER_WINDOW_BYTES_MAX = 128 * 1024,
+    FOLDER_CHILD_BYTES = 64, /* about the least that a child takes in a listing */
+};
+
+static bool window_has_room(const struct service *sv, const struct client_stream *s,
+                            struct slice folder)
+{
+    uint64_t children_count = state_folder_stat(sv->state, folder, UINT64_MAX).children_count;
+    uint64_t unconfirmed_bytes = s->folder_position - s->folder_confirmed;
+
+    return unconfirmed_bytes < FOLDER_WINDOW_BYTES_MIN ||
+           (unconfirmed_bytes < children_count * FOLDER_CHILD_BYTES &&
+            unconfirmed_bytes < FOLDER_WINDOW_BYTES_MAX);
+}
+
+/* Counts the event's value, and returns whether it is sent. A revision is sent whole if it begins.
+ */
+static bool passes_window(const struct service *sv, struct client_stream *s, struct slice folder,
+                          struct event_text *event)
+{
+    if (event->value.length <= FOLDER_FREE_BYTES)
+        return true;
+    if (window_has_room(sv, s, folder))
+        s->folder_revision = event->revision;
+    s->folder_position += event->value.length;
+    event->folder_position = s->folder_position;
+    return s->folder_revision == event->revision;
+}
+
+bool folder_events_complete(const struct service *sv, struct client_stream *s, struct slice folder,
+                            struct event_text *event)
+{
+    /* Today's access lists select the events, so a later list may hide a part of this revision. */
+    if (state_history_acl_changed_since(sv->state, event->revision) ||
+        !acl_allows(sv->state, s->principal, folder, ACL_READ) ||
+        !passes_window(sv, s, folder, event))
+        return false;
+    event->has_folder = true;
+    event->folder = state_folder_stat(sv->state, folder, event->revision);
+    return true;
+}
+
+void folder_events_confirm(struct client_stream *s, uint64_t position)
+{
+    if (position > s->folder_confirmed && position <= s->folder_position)
+        s->folder_confirmed = position;
+}
