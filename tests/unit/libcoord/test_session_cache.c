@@ -214,6 +214,25 @@ static void test_session_cache__too_much_begins_anew(void)
     bench_release(b);
 }
 
+static void test_session_cache__too_many_bytes_begin_anew(void)
+{
+    enum { CONTENT_BYTES = 256 * 1024 };
+    static char content[CONTENT_BYTES + 1];
+    char path[32];
+    memset(content, 'x', CONTENT_BYTES);
+    keep_one();
+    for (int i = 0; i <= CACHE_BYTES_MAX / CONTENT_BYTES; i++) {
+        (void)snprintf(path, sizeof path, "/n%d", i);
+        (void)bench_get_cached(b, path);
+        answer(content);
+    }
+    CU_ASSERT_FALSE(is_kept("/a"));
+    (void)bench_get_cached(b, "/more");
+    answer("x");
+    CU_ASSERT_TRUE(is_kept("/more"));
+    bench_release(b);
+}
+
 static void test_session_cache__an_invalidation_is_acknowledged_once_and_without_a_new_lease(void)
 {
     keep_one();
@@ -278,6 +297,25 @@ static void test_session_cache__an_answer_is_not_kept_unless_its_read_allowed_th
     bench_release(b);
 }
 
+/* The next read would find it, and show a change before its event. */
+static void test_session_cache__an_answer_that_waits_for_a_throttled_watch_is_not_kept(void)
+{
+    bench_open(b);
+    bench_clear(b);
+    (void)bench_watch(b, 1, -1);
+    bench_answer(b, b->requests[0].seq, ERR_OK);
+    bench_down(b);
+    bench_clear(b);
+    bench_attach(b);
+    bench_answer(b, b->requests[0].seq, ERR_THROTTLED);
+    uint64_t token = bench_get_cached(b, "/a");
+    grant(b->cache.stamp);
+    answer("x");
+    CU_ASSERT_EQUAL(bench_status(b, token), -1);
+    CU_ASSERT_FALSE(is_kept("/a"));
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -289,11 +327,13 @@ int main(int argc, char **argv)
         TEST(test_session_cache__who_goes_on_with_a_session_says_that_nothing_is_kept),
         TEST(test_session_cache__in_jeopardy_nothing_is_kept),
         TEST(test_session_cache__too_much_begins_anew),
+        TEST(test_session_cache__too_many_bytes_begin_anew),
         TEST(test_session_cache__an_invalidation_is_acknowledged_once_and_without_a_new_lease),
         TEST(test_session_cache__a_lease_with_a_stamp_that_was_not_sent_yet_is_ignored),
         TEST(test_session_cache__nothing_is_used_once_the_session_may_have_ended),
         TEST(test_session_cache__only_a_get_that_allows_it_asks_for_a_lease),
         TEST(test_session_cache__an_answer_is_not_kept_unless_its_read_allowed_that),
+        TEST(test_session_cache__an_answer_that_waits_for_a_throttled_watch_is_not_kept),
     };
     return run_suite("session_cache", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

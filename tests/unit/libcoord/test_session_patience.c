@@ -348,6 +348,19 @@ static void test_session_patience__a_jurys_attach_is_timed_from_its_turn(void)
     bench_release(b);
 }
 
+static void test_session_patience__a_jurys_unanswered_attach_is_repeated_within_the_lease(void)
+{
+    bench_init(b);
+    b->of_jury = true;
+    bench_attach(b);
+    bench_down(b);
+    bench_up(b);
+    bench_clear(b);
+    bench_wait_ms(b, BENCH_TTL_MS * 3 / 4);
+    CU_ASSERT_EQUAL(b->connects_count, 1);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -368,6 +381,7 @@ int main(int argc, char **argv)
         TEST(test_session_patience__between_a_jurys_links_keepalives_go_on),
         TEST(test_session_patience__a_jurys_attach_gets_twice_as_long_as_the_last_took),
         TEST(test_session_patience__a_jurys_attach_is_timed_from_its_turn),
+        TEST(test_session_patience__a_jurys_unanswered_attach_is_repeated_within_the_lease),
     };
     return run_suite("session_patience", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

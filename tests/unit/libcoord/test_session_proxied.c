@@ -71,6 +71,25 @@ static void test_session_proxied__a_stopped_server_costs_each_try_the_same_time(
     bench_release(b);
 }
 
+static void test_session_proxied__its_only_address_is_tried_again_after_silence(void)
+{
+    static const char *const balancer[] = {"a:1"};
+    bench_init_with(b, (struct client_session_config){.ttl_ms = BENCH_TTL_MS,
+                                                      .grace_ms = BENCH_GRACE_MS,
+                                                      .seed = 1,
+                                                      .endpoints = balancer,
+                                                      .endpoints_count = 1});
+    b->proxied = true;
+    bench_attach(b);
+    bench_clear(b);
+    bench_wait_ms(b, BEAT_MS + CLIENT_SESSION_BEAT_TIMEOUT_MS + CLIENT_SESSION_BACKOFF_MAX_MS);
+    CU_ASSERT_EQUAL_FATAL(b->connects_count, 1);
+    bench_attach(b);
+    bench_beating_ms(b, BENCH_TTL_MS);
+    CU_ASSERT_EQUAL(b->states_count, 0);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -78,6 +97,7 @@ int main(int argc, char **argv)
         TEST(test_session_proxied__a_stream_that_answers_echoes_is_kept),
         TEST(test_session_proxied__a_redirect_on_the_other_stream_only_repeats_the_keepalive),
         TEST(test_session_proxied__a_stopped_server_costs_each_try_the_same_time),
+        TEST(test_session_proxied__its_only_address_is_tried_again_after_silence),
     };
     return run_suite("session_proxied", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -201,6 +201,17 @@ static void test_leader__a_read_that_lacks_its_first_row_is_repeated(void)
     solo_end();
 }
 
+static void test_leader__a_follower_catches_up_from_a_disk_that_is_slower_than_heartbeats(void)
+{
+    struct paxos_read read = begin_read();
+
+    solo_run(200);
+    choose("d");
+    cluster_read(solo.cluster, SELF, read);
+    CU_ASSERT_TRUE(solo_expect(OTHER, MESSAGE_ACCEPT)->entries_count > 0);
+    solo_end();
+}
+
 static void test_leader__the_voter_with_the_least_memory_bounds_the_state(void)
 {
     solo_lead(cluster_new(5));
@@ -395,6 +406,7 @@ int main(int argc, char **argv)
         TEST(test_leader__an_entry_that_fills_a_message_is_sent_alone_and_in_its_turn),
         TEST(test_leader__a_read_that_ends_after_its_term_is_not_sent),
         TEST(test_leader__a_read_that_lacks_its_first_row_is_repeated),
+        TEST(test_leader__a_follower_catches_up_from_a_disk_that_is_slower_than_heartbeats),
         TEST(test_leader__the_voter_with_the_least_memory_bounds_the_state),
         TEST(test_leader__before_the_cell_opens_it_wants_no_trial_of_the_disks),
         TEST(test_leader__a_member_without_a_state_or_a_working_disk_is_no_heir),

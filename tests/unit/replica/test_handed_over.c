@@ -244,6 +244,60 @@ static void test_handed_over__a_revoked_holder_survives_only_if_it_released(void
     CU_ASSERT_EQUAL(hand_over_slowly(beat_revoked, true), COORD__V1__STATUS__EXPIRED);
 }
 
+static void beat_inside(struct cell *c, const struct cell_session *s)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Beat one = cell_beat_of(s), *beats[1] = {&one};
+
+    m.beats = beats;
+    m.n_beats = 1;
+    cell_send(c, s->stream, &m.base);
+}
+
+static bool was_told_of_renewal(struct cell *c, const struct cell_session *s)
+{
+    Coord__V1__SessionReply *reply = cell_replies(c, s->stream);
+    bool told = false;
+
+    for (size_t i = 0; i < reply->n_items; i++)
+        told |= reply->items[i]->kind_case == COORD__V1__ITEM__KIND_BEAT &&
+                reply->items[i]->beat->status == COORD__V1__STATUS__OK;
+    coord__v1__session_reply__free_unpacked(reply, NULL);
+    return told;
+}
+
+static void delay_answers(struct cell *c, int leader, int ms)
+{
+    for (int i = 0; i < CELL_MEMBERS; i++)
+        c->one_way_ms[i][leader] = ms;
+}
+
+/* The holder's own release crosses the revocation, so it extends nothing. A KeepAlive arrives
+ * between the two, renews nothing, and waits for the leader's lease until the leases are gathered.
+ */
+static void test_handed_over__no_renewal_is_promised_that_the_next_leader_does_not_know(void)
+{
+    struct cell *c = cell_new();
+
+    c->config.lease_ms = LEASE_MS;
+    cell_start_all(c);
+    int leader = cell_leader(c), next = (leader + 1) % CELL_MEMBERS;
+    struct cell_session s = cell_session(c, leader, 1);
+    lock_and_revoke(c, leader, &s);
+    cell_run(c, 1);
+    delay_answers(c, leader, 4 * SETTLE_MS);
+    cell_release(c, &s, 2, "/a");
+    cell_run(c, 3 * SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_put_answer(c, c->last_stream), COORD__V1__STATUS__OK);
+    cell_begin_hand_over(c, leader, next);
+    beat_inside(c, &s);
+    delay_answers(c, leader, 0);
+    cell_run(c, CELL_SESSION_TTL_MS - SETTLE_MS / 2);
+    CU_ASSERT_EQUAL(cell_leader(c), next);
+    CU_ASSERT(!was_told_of_renewal(c, &s) || cell_attach(c, next, &s) == COORD__V1__STATUS__OK);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -253,6 +307,7 @@ int main(int argc, char **argv)
         TEST(test_handed_over__to_whoever_leads_already_it_is_done),
         TEST(test_handed_over__an_overdue_lease_does_not_make_the_leader_spin),
         TEST(test_handed_over__a_revoked_holder_survives_only_if_it_released),
+        TEST(test_handed_over__no_renewal_is_promised_that_the_next_leader_does_not_know),
     };
 
     return run_suite("handed over", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -103,6 +103,15 @@ static void test_outage__so_does_one_that_waits_for_a_heartbeat(void)
     play(beat);
 }
 
+/* With a write in flight the leader leaves out no heartbeat, so the KeepAlive asks for no round. */
+static void test_outage__so_does_one_that_waits_while_a_write_is_in_flight(void)
+{
+    start(OFTEN_MS, false);
+    pause_followers(true);
+    (void)cell_put(c, leader, "/a", "");
+    play(beat);
+}
+
 static void test_outage__so_does_an_attach(void)
 {
     start(0, false);
@@ -359,6 +368,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_outage__a_keepalive_that_waits_for_a_round_keeps_its_session),
         TEST(test_outage__so_does_one_that_waits_for_a_heartbeat),
+        TEST(test_outage__so_does_one_that_waits_while_a_write_is_in_flight),
         TEST(test_outage__so_does_an_attach),
         TEST(test_outage__so_do_both_without_trust_in_clocks),
         TEST(test_outage__so_does_one_in_a_second_silence),

@@ -236,6 +236,35 @@ static void test_taken__a_late_release_leaves_time_for_the_next_keepalive(void)
     bench_free(b);
 }
 
+static void test_taken__each_revocation_of_a_session_gets_that_time(void)
+{
+    enum { LEFT_MS = 120, RETRY_MS = 500 };
+    struct bench *b = bench_new(1);
+    struct bench_session holder = bench_session(b, 1);
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Release release = COORD__V1__RELEASE__INIT;
+    uint64_t seq = 0;
+
+    release.path = (char *)(uintptr_t) "/l";
+    release.handle = 1;
+    write.op_case = COORD__V1__WRITE__OP_RELEASE;
+    write.release = &release;
+    CU_ASSERT_EQUAL(bench_put(b, &holder, ++seq, "/l", ""), OK);
+    for (uint8_t nonce = 2; nonce <= 3; nonce++) {
+        struct bench_session other = bench_session(b, nonce);
+
+        bench_acquire(b, &holder, ++seq, "/l", true);
+        CU_ASSERT_TRUE(is_granted(b, &holder, seq));
+        revoke(b, &other);
+        bench_run(b, TTL_MS - LEFT_MS);
+        CU_ASSERT_EQUAL(bench_beat(b, &holder), COORD__V1__STATUS__NOT_HELD);
+        CU_ASSERT_EQUAL(write_of(b, &holder, ++seq, &write), OK);
+        bench_run(b, RETRY_MS);
+        CU_ASSERT_EQUAL(bench_beat(b, &holder), OK);
+    }
+    bench_free(b);
+}
+
 /* Late in its lease, the revoked holder of /l sends a resignation with this handle, twice. It
  * waits for a client that caches /l and does not answer. Returns whether the holder survives. */
 static bool survives_blocked_release(uint64_t handle, bool revoked_first)
@@ -288,6 +317,7 @@ int main(int argc, char **argv)
         TEST(test_taken__a_killed_session_that_is_opened_again_gets_no_lease_either),
         TEST(test_taken__from_one_grant_is_not_from_the_next),
         TEST(test_taken__a_late_release_leaves_time_for_the_next_keepalive),
+        TEST(test_taken__each_revocation_of_a_session_gets_that_time),
         TEST(test_taken__a_release_blocked_by_a_cache_extends_the_lease_once),
     };
 
