@@ -3,7 +3,8 @@ target_link_libraries(coord_session_bench PUBLIC coord_session PRIVATE coord_fla
 
 foreach(module
         session session_alone session_cache session_call session_force session_hold session_limits session_links
-        session_leader_watch session_members session_patience session_paused session_proxied session_random session_retract session_watch)
+        session_leader_watch session_members session_patience session_paused session_proxied session_random session_retract
+        session_silence session_watch)
     coord_test(test_${module} LIBS coord_session_bench)
 endforeach()
 
