@@ -6,6 +6,8 @@ foreach(module
         quota reports revocations semaphore sequencer session shared shares table text transaction transient write_set zookeeper)
     coord_test(test_state_${module} LIBS coord_state_lab)
 endforeach()
+coord_test(test_state_neighbours LIBS coord_state_lab)
+coord_test(test_state_stored LIBS coord_state_lab)
 coord_test(test_acl LIBS coord_state_lab)
 coord_test(test_window_edge LIBS coord_state_lab)
 coord_test(test_narrow LIBS coord_state)
