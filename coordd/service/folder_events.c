@@ -15,38 +15,44 @@ enum {
     FOLDER_CHILD_BYTES = 64, /* about the least that a child takes in a listing */
 };
 
-static bool window_has_room(const struct service *sv, const struct client_stream *s,
-                            struct slice folder)
+/* A replay often follows an Attach on a congested line, and shares its message with the answer that
+ * renews the lease. So it carries no value that is larger than the listing is sure to be. */
+static bool window_has_room(const struct service *sv, const struct watch *w, struct slice folder,
+                            size_t value_bytes)
 {
-    uint64_t children_count = state_folder_stat(sv->state, folder, UINT64_MAX).children_count;
-    uint64_t unconfirmed_bytes = s->folder_position - s->folder_confirmed;
+    uint64_t listing_bytes = (uint64_t)FOLDER_CHILD_BYTES *
+                             state_folder_stat(sv->state, folder, UINT64_MAX).children_count;
+    uint64_t unconfirmed_bytes = w->stream->folder_position - w->stream->folder_confirmed;
 
+    if (w->missed && value_bytes > listing_bytes)
+        return false;
     return unconfirmed_bytes < FOLDER_WINDOW_BYTES_MIN ||
-           (unconfirmed_bytes < children_count * FOLDER_CHILD_BYTES &&
-            unconfirmed_bytes < FOLDER_WINDOW_BYTES_MAX);
+           (unconfirmed_bytes < listing_bytes && unconfirmed_bytes < FOLDER_WINDOW_BYTES_MAX);
 }
 
-/* Counts the event's value, and returns whether it is sent. A revision is sent whole if it begins.
- */
-static bool passes_window(const struct service *sv, struct client_stream *s, struct slice folder,
+/* Counts the event's value, and returns whether it is sent. A revision is sent whole if it
+ * begins. */
+static bool passes_window(const struct service *sv, const struct watch *w, struct slice folder,
                           struct event_text *event)
 {
+    struct client_stream *s = w->stream;
+
     if (event->value.length <= FOLDER_FREE_BYTES)
         return true;
-    if (window_has_room(sv, s, folder))
+    if (window_has_room(sv, w, folder, event->value.length))
         s->folder_revision = event->revision;
     s->folder_position += event->value.length;
     event->folder_position = s->folder_position;
     return s->folder_revision == event->revision;
 }
 
-bool folder_events_complete(const struct service *sv, struct client_stream *s, struct slice folder,
+bool folder_events_complete(const struct service *sv, const struct watch *w, struct slice folder,
                             struct event_text *event)
 {
     /* Today's access lists select the events, so a later list may hide a part of this revision. */
     if (state_history_acl_changed_since(sv->state, event->revision) ||
-        !acl_allows(sv->state, s->principal, folder, ACL_READ) ||
-        !passes_window(sv, s, folder, event))
+        !acl_allows(sv->state, w->stream->principal, folder, ACL_READ) ||
+        !passes_window(sv, w, folder, event))
         return false;
     event->has_folder = true;
     event->folder = state_folder_stat(sv->state, folder, event->revision);

@@ -310,7 +310,7 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
         !state_history_superseded(sv->state, change->revision, change->index))
         event.value = content;
     if (w->folder && kind != COORD__V1__EVENT__KIND__RESYNC &&
-        !folder_events_complete(sv, s, name_of(w->watched), &event) && !w->value)
+        !folder_events_complete(sv, w, name_of(w->watched), &event) && !w->value)
         event.value = slice_of(NULL, 0);
     budget_spend(&sv->budget, (s->out.length == 0 ? WORK_SEND : WORK_ITEM) +
                                   (event.path.length + event.value.length) / WORK_BYTES);

@@ -173,6 +173,19 @@ static void test_folder_watches__a_transaction_passes_whole_and_a_large_folder_h
     end();
 }
 
+static void test_folder_watches__a_replay_carries_no_value_that_outweighs_the_listing(void)
+{
+    begin();
+    uint64_t known = revision();
+    put("/f/a", "small");
+    put("/f/b", value());
+    watch_folder(known);
+    CU_ASSERT_EQUAL_FATAL(take_events(), 2);
+    CU_ASSERT(events[0]->value.len == strlen("small") && events[0]->folder != NULL);
+    CU_ASSERT(events[1]->value.len == 0 && events[1]->folder == NULL);
+    end();
+}
+
 static void test_folder_watches__a_replay_from_before_a_new_access_list_cannot_be_applied(void)
 {
     begin();
@@ -208,6 +221,7 @@ int main(int argc, char **argv)
         TEST(test_folder_watches__a_child_comes_with_its_value_and_a_grandchild_not_at_all),
         TEST(test_folder_watches__values_stop_until_the_client_confirms_them_all),
         TEST(test_folder_watches__a_transaction_passes_whole_and_a_large_folder_has_more_room),
+        TEST(test_folder_watches__a_replay_carries_no_value_that_outweighs_the_listing),
         TEST(test_folder_watches__a_replay_from_before_a_new_access_list_cannot_be_applied),
         TEST(test_folder_watches__a_readable_child_shows_nothing_of_a_hidden_folder),
     };
