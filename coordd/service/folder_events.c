@@ -1,22 +1,23 @@
 /* folder_events.c - decides whether the client of a folder's watch gets an event that it can apply.
  * Otherwise that client reads the folder.
  *
- * A reader has one listing in flight at a time, so it slows down with its line. Events do not. A
- * window therefore bounds the values that the client has not confirmed by about the size of that
- * listing. A withheld value counts too, so the window stays shut while the line is behind. */
+ * A client that reads has one listing in flight at a time, so it slows down on a slow link. Events
+ * do not. A window therefore limits the bytes of unconfirmed values to about the size of that
+ * listing. A withheld value counts too, so the window stays shut until the client catches up. */
 #include "coordd/service/inner.h"
 #include "coordd/state/acl.h"
 
 enum {
-    FOLDER_FREE_BYTES =
-        128, /* a value of this size costs about as much as its event, and is sent */
+    /* A value up to this size costs about as much as its event, so the window ignores it. */
+    FOLDER_FREE_BYTES = 128,
     FOLDER_WINDOW_BYTES_MIN = 2048, /* twice what a client leaves unconfirmed */
     FOLDER_WINDOW_BYTES_MAX = 128 * 1024,
     FOLDER_CHILD_BYTES = 64, /* about the least that a child takes in a listing */
 };
 
-/* A replay often follows an Attach on a congested line, and shares its message with the answer that
- * renews the lease. So it carries no value that is larger than the listing is sure to be. */
+/* Returns whether the window has room for a value. A replay often follows an Attach on a congested
+ * link, and shares its message with the answer that renews the lease. So a replay has no room for a
+ * value that may be larger than the listing. */
 static bool window_has_room(const struct service *sv, const struct watch *w, struct slice folder,
                             size_t value_bytes)
 {
@@ -30,8 +31,8 @@ static bool window_has_room(const struct service *sv, const struct watch *w, str
            (unconfirmed_bytes < listing_bytes && unconfirmed_bytes < FOLDER_WINDOW_BYTES_MAX);
 }
 
-/* Counts the event's value, and returns whether it is sent. A revision is sent whole if it
- * begins. */
+/* Counts the event's value against the window, and returns whether it may be sent. Once a value has
+ * found room, the later values of its revision pass too, whatever their size. */
 static bool passes_window(const struct service *sv, const struct watch *w, struct slice folder,
                           struct event_text *event)
 {

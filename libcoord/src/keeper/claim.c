@@ -147,8 +147,8 @@ static coord_error resign(coord_keeper *k, coord_lock *lock, coord_error outcome
     return is_stopped ? keeper_refusal(k) : COORD_OK;
 }
 
-/* Reports a lost leadership. It names the work's error but not the thread's error detail, which may
- * come from a different call. */
+/* Fails with COORD_ERR_NOT_HELD for a lost leadership. The new detail names the work's error, but
+ * omits the thread's old detail, which may come from a different call. */
 static coord_error fail_as_lost(coord_error outcome)
 {
     if (outcome == COORD_OK)

@@ -1,5 +1,6 @@
-/* close.c - closes a keeper. The end of a session releases its locks, so it waits for all loans. If
- * the deadline comes first, the session lingers, and the last loan ends it in the background. */
+/* close.c - closes a keeper. The end of a session releases its locks, so the close waits for all
+ * loans. If the deadline comes first, the session lingers, and the last loan ends it in the
+ * background. */
 #include <stdio.h>
 
 #include "libcoord/base/check.h"

@@ -61,7 +61,7 @@ static coord_error take_read(coord_task *t, const coord_result *result)
         (void)folder_update(f); /* so that the next event ends the pause */
         return result->error;
     }
-    show(t, f); /* even if it is outdated already, because the next read may be too */
+    show(t, f); /* even if the copy is outdated already, because the next read may be too */
     t->is_due = !follow(t, f);
     return COORD_OK;
 }

@@ -3,8 +3,8 @@
  * A client can give a session up while the cell still has it, with its ephemeral nodes and locks.
  * So the successor is handed out only when the cell no longer has the old session.
  *
- * The application's callbacks run without the mutex. Each is a callback of the current session, so
- * closing that session waits for it. */
+ * The application's callbacks run without the mutex. coord_keeper_close waits for a running one,
+ * unless it is called from a callback. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

@@ -26,7 +26,7 @@ struct coord_keeper {
     /* One for the application, and one for each call, session, loan and task. */
     atomic_uint references;
     pthread_mutex_t mutex;
-    pthread_cond_t changed;        /* signals a new session, a stop, or the end of a callback */
+    pthread_cond_t changed;        /* signals a new session, a stop, a close or a callback's end */
     coord_client *client;          /* counted */
     coord_session_options options; /* the application's */
     coord_start_callback *start;
@@ -85,9 +85,9 @@ coord_error keeper_refusal(coord_keeper *k);
 /* Returns whether keeper_refusal would refuse, and never changes the detail. */
 bool keeper_is_stopped(coord_keeper *k);
 coord_error keeper_borrow(coord_keeper *k, int64_t deadline_ns, coord_session **ret_session);
-/* Returns COORD_ERR_UNAVAILABLE, with the reason why it has no session. The mutex is held. */
+/* Returns COORD_ERR_UNAVAILABLE, with the reason for the lack of a session. The mutex is held. */
 coord_error keeper_no_session(coord_keeper *k);
-/* Waits until the given time, or until a stop. */
+/* Waits until the given time, or until the keeper is stopped or closed. */
 void keeper_pause(coord_keeper *k, int64_t until_ns);
 /* Returns how long a stopped keeper waits for an answer of the cell. */
 int64_t keeper_farewell_ms(const coord_keeper *k);

@@ -1,7 +1,7 @@
 /* register.c - coord_keeper_register: creates an ephemeral node whenever it is missing.
  *
- * Another session's node refuses the write. The task then pauses, and the deletion of the node ends
- * that pause, whoever owned it. */
+ * The write fails while a node exists that this session does not own. The task then pauses, and the
+ * deletion of that node ends the pause. */
 #include "libcoord/src/io/dispatch.h"
 #include "libcoord/src/keeper/task.h"
 

@@ -147,8 +147,8 @@ static void advance(coord_task *t)
     }
 }
 
-/* Marks the task for another attempt, and reports the error. An expiry is not reported, because the
- * keeper does that itself, and nor is a cancel. */
+/* Marks the task for another attempt. Records and reports the error, unless it is an expiry, which
+ * the keeper handles, a cancel, or a write with an unknown outcome. */
 static void note_failure(coord_task *t, coord_error e, const char *detail)
 {
     t->is_due = true;
@@ -224,7 +224,8 @@ void keeper_task_callback_end(coord_task *t)
 
 /* ---- for the keeper ---- */
 
-/* Makes the task look at its keeper again, without a wait. Returns false if it cannot. */
+/* Makes the task choose its next step soon, without releasing the mutex. Returns false if the task
+ * has no call in flight and cannot start one. */
 static bool wake(coord_task *t)
 {
     end_pause(t);

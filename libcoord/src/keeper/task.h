@@ -1,8 +1,8 @@
 /* task.h - the tasks of a keeper: a followed node, an observed election, or a registration.
  *
- * In each session a task opens a watch. It then brings its node up to date, and does so again after
- * each event that concerns it. A failed call is reported, and repeated after a pause. Nothing else
- * sets a timer, so an idle task never wakes.
+ * In each session a task opens a watch or an observer. A task with a watch then reads or writes its
+ * node, which is called an update, and does so again when an event calls for it. A failed call is
+ * repeated after a pause. Nothing else sets a timer, so an idle task never wakes.
  *
  * keeper.mutex guards all fields. The functions here need it, and so do those of a kind.
  *
@@ -27,7 +27,7 @@ struct task_step {
 struct task_kind {
     struct task_step open;   /* yields a watch or an observer */
     struct task_step update; /* reads or writes the node; `begin` is NULL if there is no need */
-    struct task_step remove; /* deletes the node of `instance`, after coord_task_close */
+    struct task_step remove; /* deletes the node of `instance` when the task or keeper closes */
 };
 
 struct coord_task {
@@ -38,7 +38,7 @@ struct coord_task {
     char *path; /* owned; as the application gave it */
     bool is_closed;
     bool calls_back;   /* the application's callback runs */
-    coord_error error; /* why it is not current */
+    coord_error error; /* why the task is not up to date */
     char detail[DETAIL_BYTES];
 
     const struct task_step *step; /* in flight, or NULL */
@@ -49,7 +49,7 @@ struct coord_task {
     coord_watch *watch;        /* owned, or NULL */
     coord_observer *observer;  /* owned, or NULL */
     bool is_due;               /* it needs an update, whatever the two revisions say */
-    uint64_t revision;         /* of the last update */
+    uint64_t revision;         /* of the last update, or of a follower's last view */
     uint64_t changed_revision; /* of the last event that calls for an update */
     int64_t behind_since_ns;   /* when it began to wait for an update, or 0 */
     uint64_t instance;         /* of the node that it has created, or 0 */
@@ -77,7 +77,7 @@ void keeper_task_changed(coord_task *t, const coord_event *event);
 void keeper_task_update(coord_task *t);
 /* Records that the task waits for the cell from now on, unless it waits already. */
 void keeper_task_fall_behind(coord_task *t);
-/* Records the outcome of an update, and ends that wait. */
+/* Sets the task's error, and records that the task no longer waits for the cell. */
 void keeper_task_set_error(coord_task *t, coord_error error, const char *detail);
 /* These two surround each callback of the application, and release the mutex for it. The first
  * returns false if no callback may run. The task may be freed after the second, unless it is called

@@ -86,7 +86,7 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 
 static coord_error granted(struct call *c, coord_error e)
 {
-    /* Servers that do not know the option cannot name it in their error. A semaphore then falls
+    /* A server that does not know `transient` cannot name it in its error. A semaphore then falls
      * back to its recipe. */
     if (e == COORD_ERR_UNSUPPORTED && (detail_cause() & CAUSE_UNKNOWN_FIELD) != 0)
         return fail(e, "a transient lock needs feature level 5, and %s",
@@ -124,7 +124,7 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
     write.acquire = &m;
     write.stops_admissions = !wish->in_turn;
-    /* The lock is asked for by path, not by instance. */
+    /* A handle without an instance asks by path, so the acquire may create a missing node. */
     write.creates_node = c->node->instance == 0;
     call_then(c, hand_out);
     call_then(c, granted);

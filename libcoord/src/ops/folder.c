@@ -23,10 +23,10 @@ struct folder {
     /* session.mutex guards these. */
     struct list changes; /* of struct folder_change, oldest first */
     size_t changes_count, changes_bytes;
-    uint64_t revision_min; /* `changes` lack something that a copy below this revision needs */
+    uint64_t revision_min; /* a read below this revision cannot be updated from `changes` */
     bool is_prompted;      /* the callback was queued after the last folder_update */
 
-    /* These belong to the user. */
+    /* Only the user's calls touch these, so they need no mutex. */
     struct folder_nodes nodes;
     bool is_read;
     uint64_t read_revision;

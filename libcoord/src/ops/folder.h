@@ -24,7 +24,7 @@ struct folder;
 
 enum folder_state {
     FOLDER_IS_WHOLE,     /* folder_view may be called */
-    FOLDER_AWAITS_EVENT, /* a write was overtaken, and the event of the later one is on its way */
+    FOLDER_AWAITS_EVENT, /* a value is missing; the event of a later change is on its way */
     FOLDER_NEEDS_READ,
 };
 
@@ -33,8 +33,8 @@ struct folder *folder_ref(struct folder *f);
 void folder_unref(struct folder *f);
 
 /* Opens the copy's watch, as coord_watch_open_async does. With `with_locks`, the stats also follow
- * each lock that becomes held or free. The callback's event says nothing, and the callback runs at
- * most once between two calls of folder_update. */
+ * each lock that becomes held or free. The callback's event carries no information. The callback is
+ * queued at most once between two calls of folder_update. */
 coord_error folder_watch_async(struct folder *f, coord_session *session, const char *path,
                                bool with_locks, coord_watch_callback *callback, int64_t deadline_ms,
                                coord_done_callback *done, void *context);
@@ -42,7 +42,7 @@ coord_error folder_watch_async(struct folder *f, coord_session *session, const c
  * success, folder_view may be called. */
 coord_error folder_read_async(struct folder *f, int64_t deadline_ms, coord_done_callback *done,
                               void *context);
-/* Applies all events that have arrived. */
+/* Applies the events that have arrived, and returns the copy's state. */
 enum folder_state folder_update(struct folder *f);
 /* Returns the nodes, which are borrowed until the next call that changes the copy. */
 coord_view folder_view(const struct folder *f);

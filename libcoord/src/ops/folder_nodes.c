@@ -41,7 +41,7 @@ void folder_change_free(struct folder_change *c)
 
 /* ---- counting ---- */
 
-/* Returns the size of a child's content and of its packed coord.v1.Stat. */
+/* Returns the size of a child's content plus about that of its packed coord.v1.Stat. */
 static size_t listed_bytes(const struct folder_nodes *n, const coord_child *child)
 {
     const coord_stat *s = &child->stat;
@@ -169,8 +169,9 @@ static bool change_self(struct folder_nodes *n, struct folder_change *c)
     return true;
 }
 
-/* The server's fields also count the children that an access list hides. It sends none if the
- * folder has changed again, and then the event itself must do. */
+/* Updates the fields of the folder's stat that change with its children. The server's values also
+ * count the children that an access list hides. They are 0 if the folder has changed again, and
+ * then the fields are derived from the event. */
 static void change_folder_stat(struct folder_nodes *n, const struct folder_change *c,
                                bool is_of_child)
 {

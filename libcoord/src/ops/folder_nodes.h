@@ -13,8 +13,8 @@ struct folder_change {
     Coord__V1__FolderStat folder; /* as in coord.v1.Event */
 };
 
-/* If an event lacked a node's content, that is NULL. If it lacked the stat, that has the size 0.
- * All zeros are a missing folder. */
+/* A folder and its children. A node's content is NULL if its event lacked the value, and its
+ * stat.size is 0 if the event lacked the stat. A zeroed struct stands for a missing folder. */
 struct folder_nodes {
     coord_child self;      /* owned; its name is "", or NULL if the folder is missing */
     coord_child *children; /* owned; sorted bytewise by name */
@@ -26,12 +26,13 @@ struct folder_nodes {
 };
 
 struct folder_change *folder_change_new(const char *name, const Coord__V1__Event *event);
-/* Also removes the change from its list. */
+/* Removes the change from its list, and frees it. */
 void folder_change_free(struct folder_change *c);
 
 /* Fills empty nodes from the result of op_children for `path`, and takes that result's children. */
 void folder_nodes_load(struct folder_nodes *n, const char *path, coord_result *result);
-/* Takes the change's node. Returns false if the change contradicts the nodes. */
+/* Applies the change, and may move c->node into the nodes. Returns false if the change contradicts
+ * them. */
 bool folder_nodes_apply(struct folder_nodes *n, struct folder_change *c);
 /* Returns whether a server would refuse to list the nodes. */
 bool folder_nodes_are_too_large(const struct folder_nodes *n);

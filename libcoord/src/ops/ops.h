@@ -6,7 +6,8 @@
 #include "libcoord/src/api/call.h"
 #include "libcoord/src/api/options.h"
 
-/* A message that holds only `body`, as its `field`. It lasts until the end of the block. */
+/* READ_OF, WRITE_OF and EXECUTE_OF make a message that holds only `body`, as its `field`. It lasts
+ * until the end of the block. */
 #define ENVELOPE(Type, type, ...) \
     (&(Coord__V1__##Type){PROTOBUF_C_MESSAGE_INIT(&coord__v1__##type##__descriptor), __VA_ARGS__})
 #define READ_OF(CASE, field, body) \

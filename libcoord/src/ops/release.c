@@ -53,7 +53,7 @@ void locks_resign_undelivered(struct coord_session *s)
     for (struct list *at = s->locks.next; at != &s->locks; at = at->next) {
         struct coord_lock *lock = container_of(at, struct coord_lock, place);
         if (lock->elects && !lock->handed_out) {
-            lock->doubts_count++; /* its callback may be about to run */
+            lock->doubts_count++; /* the campaign's callback may be about to run */
             submit_release(lock);
         }
     }
@@ -119,14 +119,14 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     Coord__V1__Release m;
     Coord__V1__Write write;
     fill_release(lock->node, lock->handle, lock->elects, &m, &write);
-    /* A resignation has observers. */
+    /* The server may delay an unawaited release, but observers wait for a resignation. */
     write.unawaited = c->is_async && c->done == NULL && !lock->elects;
     if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);
     if (c->session->lets_go_late)
         return call_let_go(c, &write);
-    /* The session has released this lock already, but the answer also covers the others. */
+    /* The session has released this lock already, but the answer also covers the chained ones. */
     return is_set ? call_write(c, &write, NULL) : COORD_OK;
 }
 

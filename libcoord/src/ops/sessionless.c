@@ -4,7 +4,7 @@
  * and the pauses, and search/route.h the route to each. A lookout ends the wait for a silent
  * leader. The client remembers the leader for later requests and sessions.
  *
- * A read can be repeated, so it goes to each server itself. A write follows a status request that
+ * A read can be repeated, so it may be sent to any server. A write follows a status request that
  * has found the leader, and is sent again only if it has certainly not been applied. */
 #include <stdio.h>
 #include <stdlib.h>
