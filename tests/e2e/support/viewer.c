@@ -39,8 +39,10 @@ static void on_view(void *context, const coord_view *view)
     (void)printf("[\"%s\",%" PRIu64, view->path, view->revision);
     if (view->exists)
         print_node("", view->value, view->length, &view->stat);
-    for (const coord_child *c = view->children; c != view->children + view->children_count; c++)
+    for (size_t i = 0; i < view->children_count; i++) {
+        const coord_child *c = &view->children[i];
         print_node(c->name, c->content, c->length, &c->stat);
+    }
     (void)printf("]\n");
     (void)fflush(stdout);
     funlockfile(stdout);
