@@ -17,7 +17,7 @@ struct stored_item {
 struct replica_durable {
     uint64_t promised;         /* also the highest ballot ever used */
     uint32_t longest_lease_ms; /* 0 only in a directory that was never used */
-    uint64_t used;             /* non-zero if this directory ever served */
+    uint64_t used;             /* non-zero if a server has loaded this directory before */
     uint64_t last_slot;        /* the log's last slot; 0: the log is empty */
     /* The log's rows cannot be read, so none is loaded; the member must not vote until a snapshot
      * from another member covers last_slot. */

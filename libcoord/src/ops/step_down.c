@@ -26,7 +26,7 @@ struct hand_over {
     bool confirmed;   /* `asked` has stepped down, and the successor is not known yet */
     uint32_t hand_overs_count, heir_tries_count;
     bool has_peers; /* the leader is not the only voter */
-    uint32_t turn;  /* an index into the client's endpoints */
+    uint32_t turn;  /* counts the turns through the client's endpoints */
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     char why[DETAIL_BYTES];
 };

@@ -95,7 +95,7 @@ void route_attached(struct route *w, const struct route_lease *lease);
 /* Reports that the stream has not reached the leader: it has failed, or the server neither leads
  * nor forwards. */
 void route_dead_end(const struct route *w);
-/* Reports that the server has refused a call, for any reason. */
+/* Reports that a call reached the server but got no usable answer. */
 void route_turned_away(const struct route *w);
 /* Reports that a session has had no answer since that time. */
 void route_silent(const struct route *w, int64_t since_ns);

@@ -1,8 +1,8 @@
 /* inputs.h - collects receipts for the inputs that wait at one member, and builds blocks of them.
  *
- * A member tells the leader which inputs it has received. If one is not applied after 50 ms, it
- * sends a new receipt to all, with the input if that is short. When an input has enough receipts
- * and is the next one of its stream, bft_await starts a timer for the leader.
+ * A member tells the leader which inputs it has received. If one is not applied after 50 ms, or
+ * later under load, it sends a new receipt to all, with the input if that is short. When an input
+ * has enough receipts and is the next one of its stream, bft_await starts a timer for the leader.
  *
  * A member holds an input if it has sent the input or a receipt for it. An input that nobody holds
  * is dropped. Each member may hold a limited number, so a liar displaces only its own inputs.
