@@ -9,7 +9,7 @@
 #define CELL_FILE_REMOVED "removed" /* not loaded until it holds a member again */
 #define CELL_FILE_REQUEST "request" /* empty, until the server writes an exit status into it */
 #define CELL_FILE_DEFAULT "default-cell"
-#define CELL_FILE_SEATED  "seated" /* the member was last served with seats on disk */
+#define CELL_FILE_SEATED  "seated" /* last served as a seat, and not in a memory cell */
 #define CELL_FILE_MEMBER  "log.db"
 
 enum { CELL_FILE_BYTES = REPLICA_CELL_NAME_BYTES_MAX + 1 };
@@ -28,7 +28,7 @@ bool cell_file_write(const char *dir, const char *name, const char *text);
 bool cell_file_delete(const char *dir, const char *name);
 
 enum cell_wish cell_wish_of(const char *dir);
-/* Whether a server or a command has the directory open. */
+/* Returns whether the directory's lock is held. */
 bool cell_is_locked(const char *dir);
 
 #endif

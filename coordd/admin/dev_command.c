@@ -106,8 +106,8 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
     if (c->memory)
         add_memory_options(&w, c, m->id);
     else
-        add_option(&w, "--reserve-mib", "4"); /* all members are in one file system */
-    if (dev_cells_count(c) == 1) /* and on one machine; further cells have a low default */
+        add_option(&w, "--reserve-mib", "4"); /* small: the members share one disk */
+    if (dev_cells_count(c) == 1)              /* the members share the machine's memory */
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls)
         add_option(&w, "--tls", "require");

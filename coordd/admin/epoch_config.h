@@ -6,7 +6,7 @@
 
 #include "coordd/storage/inspect.h"
 
-/* An empty text or a 0 means that the option was not given. */
+/* Except in wait_ms, an empty text or a 0 means that no option or setting gave a value. */
 struct epoch_config {
     char dir[SETTING_TEXT_BYTES_MAX], address[SETTING_TEXT_BYTES_MAX];
     char cell[SETTING_TEXT_BYTES_MAX]; /* the expected id or name */

@@ -11,8 +11,8 @@
 
 enum { FINGERPRINT_BYTES = 16 };
 
-/* Adds a record to the digest, unless it is a link's record, which a restore drops anyway. Two
- * survivors differ in the key set if only one of them has a checkpoint. */
+/* Adds a record to the digest, unless it is a RECORD_LINK: a link, the key set or the feature
+ * level. A restore drops the links and replaces the key set. */
 static void hash_record(void *digest, struct slice key, struct slice value)
 {
     struct buffer bytes = BUFFER_INIT;

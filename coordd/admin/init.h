@@ -1,5 +1,5 @@
-/* init.h - `coordd init`, `coordd set-addresses` and the first half of `coordd join`: the commands
- * that write a directory's identity. */
+/* init.h - `coordd init`, `coordd set-addresses` and the first half of `coordd join`. These
+ * commands write a directory's identity. */
 #ifndef COORD_ADMIN_INIT_H
 #define COORD_ADMIN_INIT_H
 
@@ -20,8 +20,8 @@ struct join_kind {
 };
 extern const struct join_kind paxos_join;
 
-/* Creates the data directory for `coordd join`, unless it exists. After success the caller serves
- * it with the settings in *ret. */
+/* Creates the data directory for `coordd join`, unless it already holds a member. Returns an exit
+ * status. On success, *ret has the settings to serve the directory with. */
 int join_prepare(const struct join_config *config, const struct join_kind *kind,
                  const struct store_options *storage, struct serve_config *ret);
 /* Logs the failure, and returns `status`. */

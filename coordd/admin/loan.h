@@ -5,15 +5,16 @@
 
 #include <stdbool.h>
 
-/* Waits for a limited time until a seat's server has closed the directory, or has refused. Returns
- * a descriptor for loan_end, or -1 if there is no such server. */
+/* Asks a seat's server for its directory, and waits for a limited time until the server has closed
+ * it, or has refused. Returns a descriptor for loan_end. Returns -1 if the directory is not a
+ * locked seat's, or the loan's file cannot be opened. */
 int loan_begin(const char *dir);
 /* Returns whether the server has refused the loan because it has a leader. Call this between
  * loan_begin and loan_end. */
 bool loan_was_refused(const char *dir);
 void loan_end(const char *dir, int loan);
-/* Tells the server whether a command wants to borrow the directory. With `refuses`, the command
- * gets a refusal and the result is false. */
+/* Returns whether a command wants to borrow the directory; the server calls this. With `refuses`,
+ * the command gets a refusal and the result is false. */
 bool loan_is_wanted(const char *dir, bool refuses);
 
 #endif

@@ -1,7 +1,7 @@
 /* new_epoch.c - see new_epoch.h.
  *
- * The epoch is the next full second, and the directory is not committed before that second has
- * begun. So a restore that starts after another has ended, on the same clock, begins in a later
+ * The epoch is normally the next full second, and the directory is not committed before that second
+ * has begun. So a restore that starts after another has ended, on the same clock, begins in a later
  * second. If the old cell's clock was ahead, the present time is no upper bound of the numbers that
  * it issued, so the epoch leaps forward (epoch_leap). */
 #define _GNU_SOURCE
@@ -63,7 +63,8 @@ static int choose_epoch(struct new_epoch *n, uint64_t *ret)
                       "of epoch %" PRIu64,
                       c->after, n->salvage.list.epoch);
     bool ahead = state_is_ahead_of(n->salvage.state, n->written_ms);
-    /* This clock is also trusted if the old cell's own clock was behind its epoch too. */
+    /* Without --trust-clock, a clock that is behind is accepted only if the old cell's counters
+     * were ahead of that cell's own clock too. */
     bool trusted = c->trusts_clock ||
                    (ahead && c->after <= last && n->time_s >= n->written_ms / MS_PER_SECOND);
     if (c->after > last)
@@ -83,9 +84,10 @@ static int choose_epoch(struct new_epoch *n, uint64_t *ret)
     return COORDD_EXIT_OK;
 }
 
-/* Chooses the epoch when seats found a cell from a backup. It avoids a leap, because a later
- * founding without this backup would get a lower epoch. Instead, a small lead of the old counters
- * is added to the epoch, and no client is served until the clock has caught up. */
+/* Chooses the epoch when seats found a cell. If the old counters have a small lead over the clock,
+ * the lead is added to the epoch, and no client is served until the clock has caught up. This
+ * avoids a leap, after which a founding without this backup would get a lower epoch. With a larger
+ * lead, the epoch leaps. */
 static int choose_founding_epoch(struct new_epoch *n, uint64_t *ret)
 {
     uint64_t last = state_next_epoch_min(n->salvage.state) - 1;
@@ -247,8 +249,8 @@ static enum store_result write_state(struct new_epoch *n, const char *path, char
     return w.result;
 }
 
-/* Waits until the epoch's second has begun. It uses the monotonic clock, because the wall clock may
- * be set back meanwhile. */
+/* Waits until n->begins_ns. It uses the monotonic clock, because the wall clock may be set back
+ * meanwhile. */
 static void await_epoch(const struct new_epoch *n)
 {
     const struct timespec pause = {.tv_nsec = NS_PER_MS};

@@ -1,6 +1,6 @@
-/* new_epoch.h - the steps that `coordd restore` and `coordd recover --force` share. Both make a
- * cell of one voter in a new epoch. Functions that return an int return an exit status, and have
- * printed the error. */
+/* new_epoch.h - the steps that begin a new epoch, for `coordd restore`, `coordd recover --force`
+ * and seats that found a cell. Functions that return an int return an exit status. All of those
+ * except new_epoch_plan have printed the error. */
 #ifndef COORD_ADMIN_NEW_EPOCH_H
 #define COORD_ADMIN_NEW_EPOCH_H
 
@@ -23,12 +23,12 @@ struct new_epoch {
     const struct cell_config *former; /* the old members; NULL: they are not to be asked */
     uint32_t former_seat;             /* the seat of this machine's certificate; 0: unknown */
     bool in_memory;
-    bool is_seated;   /* the directory was served with seats on disk */
-    bool is_founding; /* a majority of the seats has confirmed the clock */
+    bool is_seated;   /* the directory or the settings show that the cell has seats */
+    bool is_founding; /* empty seats are founding the cell by themselves */
 
     uint64_t time_s;   /* the next full second of this machine's clock */
-    int64_t begins_ns; /* that moment on the monotonic clock */
-    uint32_t wait_ms;  /* at least config->wait_ms */
+    int64_t begins_ns; /* monotonic; the directory is not committed before this time */
+    uint32_t wait_ms;  /* from new_epoch_plan; at least config->wait_ms */
     struct member_record record;
     struct epoch_losses losses;
     char why[SETTINGS_WHY_BYTES];

@@ -14,8 +14,8 @@ enum { ANSWER_MS_MAX = 2000 };
 enum { LEADER_TRIES = 2 };                    /* a survivor takes a moment to miss its leader */
 enum { REMOVAL_MS = 500, REMOVAL_TRIES = 6 }; /* a server notices `cell remove` a little later */
 
-/* Asks one old server whether it still has the cell. Without --tls-dir, a server that demands a
- * certificate gets the one in DIR/tls. */
+/* Asks one old server whether it still has the cell. If it demands a certificate, --tls-dir is
+ * missing and n->former_seat is known, it is asked again with the certificate in DIR/tls. */
 static enum probe_sharing ask(const struct new_epoch *n, const char *address, struct tls *given)
 {
     char why[TLS_WHY_BYTES];
@@ -56,7 +56,9 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
                          "%s still %s the cell %s, so a lock could have two holders; first run "
                          "`coordd cell remove --dir DIR` there. Nothing was changed",
                          address, sharing == PROBE_SHARES ? "runs" : "has", n->identity.cell_name);
-    /* With TLS, a cell among several needs a seat. Empty seats are up during any recovery. */
+    /* A server that does not trust us may run the cell among others, which with TLS needs a seat. A
+     * seat that has never shared its process is exempt, because empty seats stay up during a
+     * recovery. */
     bool is_lone_seat = n->is_seated && !cell_file_exists(n->config->dir, CELL_FILE_DEFAULT);
     if (sharing == PROBE_UNTRUSTED && n->seat != 0 && !is_lone_seat)
         return say_error(COORDD_EXIT_REFUSED,

@@ -1,12 +1,12 @@
-/* old_servers.h - refuses a new epoch while the old one has a leader, or while a process with
- * several cells still has it. Such a process stays up, so the old cell is easily left running. */
+/* old_servers.h - checks before a new epoch that the old cell is not left running: with a leader,
+ * or in a process with several cells. That happens easily, because such a process stays up. */
 #ifndef COORD_ADMIN_OLD_SERVERS_H
 #define COORD_ADMIN_OLD_SERVERS_H
 
 #include "coordd/admin/new_epoch.h"
 
-/* Asks the servers of `list`, unless it is NULL. Returns an exit status, and has printed a refusal.
- */
+/* Asks the servers of `list`, and the other seats of the settings. Does nothing if `list` is NULL
+ * or --old-stopped was given. Returns an exit status, and has printed any error. */
 int old_servers_check(const struct new_epoch *n, const struct cell_config *list);
 
 #endif

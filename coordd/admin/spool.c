@@ -27,8 +27,8 @@ static void on_ending(int number)
     ending_by_signal(number);
 }
 
-/* Copies the input. Data that is no backup is cut after its first piece, which suffices to refuse
- * it. */
+/* Copies the input. It stops after the first piece if that has a wrong magic number, because that
+ * piece suffices to refuse the file. */
 static bool copy(int from, int to)
 {
     static const char magic[] = "SQLite format 3";

@@ -13,15 +13,14 @@
 
 enum {
     BFT_ALIVE_MS = 50,
-    BFT_PATIENCE_MS =
-        5, /* how long a COMMIT waits for the fifth vote, if the last fifth vote came in time */
-    BFT_RESEND_MS = 100, /* messages about a block that stays undecided this long are sent again */
-    BFT_FORWARD_MS = 50, /* an input that has waited this long is forwarded to the leader */
+    BFT_PATIENCE_MS = 5,     /* the longest that a COMMIT waits for the fifth vote */
+    BFT_RESEND_MS = 100,     /* the least pause before an undecided block's messages are resent */
+    BFT_FORWARD_MS = 50,     /* the least wait before an input is forwarded to the leader */
     BFT_REPEAT_MS_MAX = 800, /* the pause before an input is forwarded again doubles up to this */
-    /* A large message waits 1 ms longer per this many bytes before it is resent, up to
-     * BFT_REPEAT_MS_MAX. */
+    /* The assumed speed of a link. A large message is not resent before its transit time at this
+     * speed, which counts up to BFT_REPEAT_MS_MAX. */
     BFT_BYTES_PER_MS = 2048,
-    BFT_TIMEOUT_MS = 350,   /* a view's timeout; it doubles with each view that decides nothing */
+    BFT_TIMEOUT_MS = 350,   /* the base timeout; it doubles with each view that decides nothing */
     BFT_DOUBLINGS_MAX = 6,  /* the timeout doubles at most this often */
     BFT_TIMEOUT_TRIPS = 5,  /* the timeout is at least this many round trips; an input needs two */
     BFT_TRIP_MS_MAX = 1000, /* a longer round trip counts as this */
@@ -31,12 +30,14 @@ enum {
     BFT_SLACK_MAX = 3,
     /* A block whose time is further ahead of the wall time gets no vote. */
     BFT_VOTE_AHEAD_MS = 10000,
-    BFT_TAIL_AHEAD_MS = 20000, /* a NEWVIEW with a tail that is further ahead is refused */
+    /* A NEWVIEW is refused if a tail is further ahead of both the wall time and its peak. */
+    BFT_TAIL_AHEAD_MS = 20000,
     /* A view that opens this long after the clocks were set back forgets their peak. */
     BFT_PEAK_MS = 10000,
     BFT_WINDOW = 16,     /* beyond this many undecided slots, only an opening block gets votes */
     BFT_CHAIN_MAX = 128, /* beyond this many undecided slots, no block gets votes */
-    /* The most undecided blocks on all branches; a member with no room stops voting. */
+    /* The most undecided blocks on all branches. The last BFT_CHAIN_MAX places are not available
+     * for blocks to vote on. */
     BFT_BLOCKS_MAX = 3 * BFT_CHAIN_MAX,
     BFT_WAITING_MAX = 1024, /* the most waiting inputs; bft_await refuses more */
     /* The leader gets BFT_FORWARD_MS more time for an input for each MiB that waits ahead of that
@@ -137,12 +138,12 @@ void bft_excuse(struct bft *b, uint64_t key, bool is_excused);
 
 /* ---- for a host that serves the log of a key set that has ended ---- */
 
-/* Computes the range of log entries that answers a FETCH, given f->after < decided. Returns true if
- * the range ends at the block that the FETCH names, which is a backward fetch. */
+/* Computes the range of log entries that answers a FETCH, given f->after < decided. Returns true
+ * for a backward fetch, whose range ends at the block that the FETCH names. */
 bool bft_fetch_range(const struct bft_fetch *f, uint64_t decided, uint64_t *ret_first,
                      uint64_t *ret_last);
-/* Returns the FETCHED message for these entries, whose slots rise, or NULL if none is usable.
- * Resets `scratch`. */
+/* Returns the FETCHED message for these entries, whose slots rise. Returns NULL if there are none,
+ * or the last one is damaged. Resets `scratch`. */
 struct blob *bft_fetch_answer(const struct bft_key_set *t, struct arena *scratch,
                               const struct slice *entries, uint32_t count, bool backwards);
 
@@ -171,7 +172,7 @@ uint64_t bft_wall_ms(const struct bft *b);
  * a silent peer. */
 uint64_t bft_passed_ms(const struct bft *b);
 /* Returns the recent round trip to a quorum, or this member's longest recent pause if that is
- * longer. */
+ * longer. The result is at most BFT_TRIP_MS_MAX. */
 int64_t bft_trip_ms(const struct bft *b);
 /* Returns the encoded BFT_MESSAGE_EVIDENCE against the member, or NULL. It is borrowed until
  * bft_free. */

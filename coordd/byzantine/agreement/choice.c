@@ -1,12 +1,13 @@
 /* choice.c - see choice.h.
  *
- * Four COMMITs leave a certificate with one honest sender of any four CHANGEs, so H covers that
- * block. Five votes leave the block in every honest line. Two liars can hide it only with a
- * contradiction, which exposes the old leader. Without that leader, three of four lines are
- * honest. */
+ * A line is the chain of blocks in one CHANGE, and H is the highest certificate in the CHANGEs. If
+ * four COMMITs decided a block, an honest sender of any four CHANGEs has a certificate at least as
+ * high, so H covers that block. Five votes leave the block in every honest line. Two liars can hide
+ * it only with a contradiction, which exposes the old leader. Without that leader, three of four
+ * lines are honest. */
 #include "coordd/byzantine/agreement/choice.h"
 
-enum { HONEST_LINES = 3 }; /* the honest lines among the four that exclude a lying leader's */
+enum { HONEST_LINES = 3 }; /* without a lying leader, three of the four lines are honest */
 
 /* The lines that pass through one block. */
 struct lines {

@@ -10,7 +10,7 @@
 enum {
     /* A peer that is silent for longer counts as unlinked, and its clock is not used. */
     LINKED_MS = 1000,
-    REMEMBERED_MS = 5000, /* a delay is remembered for one or two such periods */
+    REMEMBERED_MS = 5000, /* a delay is remembered for at least this long */
 };
 
 /* ---- delays ---- */
@@ -37,8 +37,8 @@ void bft_note_step(struct bft *b)
     note_delay(b, &b->peers[b->self].delay, (b->now_ns - b->alive_at_ns) / NS_PER_MS);
 }
 
-/* A quorum does not need the slowest peer, so one liar cannot lengthen the result. A silent peer
- * counts as the slowest. */
+/* The slowest peer is left out, because a quorum does not need it. The peer that has been silent
+ * longest counts as the slowest once its silence exceeds half of BFT_TIMEOUT_MS. */
 int64_t bft_trip_ms(const struct bft *b)
 {
     uint64_t trips[BFT_MEMBERS] = {0};
@@ -156,7 +156,7 @@ void bft_take_clocks(struct bft *b, uint32_t from)
     int64_t trip_ms = (int64_t)own_stamp_ms(b) - (int64_t)p->alive.stamps_ms[b->self];
 
     if (p->alive.stamps_ms[b->self] == 0 || trip_ms < -BFT_ALIVE_MS) {
-        p->age_ms = BFT_NUMBER_MAX / 2; /* the peer has not heard us, or sends no stamps */
+        p->age_ms = BFT_NUMBER_MAX / 2; /* no usable echo of our stamp, so the age is unknown */
     } else {
         p->age_ms = (uint64_t)ns_max(trip_ms, 0);
         note_delay(b, &p->delay, trip_ms);

@@ -78,8 +78,8 @@ struct bft {
 
     /* store.c */
     struct bft_record record, writing, durable;
-    bool dirty;                   /* `record` or the evidence has changed since the last write */
-    uint64_t writes, writes_done; /* the numbers of writes begun, and of those that are durable */
+    bool dirty;                   /* a write is due; a rise of `high` alone need not set it */
+    uint64_t writes, writes_done; /* serial numbers: the last write begun, and the last durable */
     struct bft_decision decisions[BFT_UNAPPLIED_MAX];
     uint32_t decisions_count, decisions_writing;
     uint64_t installed; /* the host's state covers the slots up to here */
@@ -97,23 +97,23 @@ struct bft {
 
     /* decide.c */
     bool has_target;
-    struct bft_proof target; /* the proof of a decided block whose ancestors are not all here yet */
-    bool recount;            /* a certificate or COMMIT has arrived */
+    struct bft_proof target; /* if has_target: the proof of the block to decide next */
+    bool recount;            /* certificates and COMMITs must be counted again */
     bool patient;            /* the fifth vote has lately come in time */
     int64_t certified_ns;    /* when `high` rose */
-    /* When the wait for the fifth vote ends; NEVER_NS: `high` is decided or committed. */
+    /* When the wait for the fifth vote ends; NEVER_NS: no COMMIT waits for one. */
     int64_t commit_at_ns;
 
     /* view.c */
     enum bft_suspicion suspicion;
     uint32_t doublings, slack;
-    int64_t calm_ns;      /* when `slack` or the view last changed */
-    int64_t view_ns;      /* since when four members are in the view; NEVER_NS: fewer are */
-    uint64_t opened_view; /* the last view in which this member saw a decision */
+    int64_t calm_ns;      /* when the view was entered, or `slack` last fell */
+    int64_t view_ns;      /* when four members were known to have reached the view, or NEVER_NS */
+    uint64_t opened_view; /* the last view that decided a block while this member was in it */
     int64_t opened_ns;    /* the time of that view's first decision */
     /* The time of the last decision, or the last moment with nothing undecided. */
     int64_t progress_ns;
-    uint64_t peak_ms; /* the latest wall time that three clocks had reached at once */
+    uint64_t peak_ms; /* the latest wall time that three clocks had reached at once; 0: none */
     int64_t peak_ns;  /* when three clocks were last at peak_ms */
     int64_t alive_at_ns, resend_at_ns;
     /* The view at the restart; the member must not lead it, because it may have proposed in it
@@ -123,7 +123,7 @@ struct bft {
     /* new_view.c */
     uint64_t changed_to;      /* the view of its last CHANGE */
     struct bft_block opening; /* the opening block of a verified NEWVIEW */
-    struct blob *new_view;    /* owned; the NEWVIEW that this leader sent, until the view is open */
+    struct blob *new_view;    /* owned; this leader's NEWVIEW, until the view has a certificate */
 
     /* fetch.c */
     struct bft_fetch want; /* the block to fetch; slot 0: none is missing */
@@ -151,8 +151,8 @@ static inline uint32_t bft_leader(const struct bft *b)
     return bft_leader_of(b->record.view);
 }
 
-/* Returns how much longer a message of this size waits before it is resent, because the first copy
- * may still be in transit. */
+/* Returns the transit time that is assumed for a message of this size. The message is not resent
+ * sooner, because the first copy may still be on its way. */
 static inline int64_t bft_bulk_ms(size_t bytes)
 {
     return ns_min((int64_t)(bytes / BFT_BYTES_PER_MS), BFT_REPEAT_MS_MAX);
@@ -244,6 +244,6 @@ void bft_evidence_resend(struct bft *b);
 void bft_forward_step(struct bft *b);
 void bft_forward_anew(struct bft *b); /* restarts forwarding for a new leader */
 int64_t bft_forward_wake_at(const struct bft *b);
-int64_t bft_waiting_since(const struct bft *b); /* returns NEVER_NS if no input waits */
+int64_t bft_waiting_since(const struct bft *b); /* NEVER_NS if no unexcused input waits */
 
 #endif

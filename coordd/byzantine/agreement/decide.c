@@ -38,7 +38,8 @@ static bool is_asked(const struct bft *b)
     return false;
 }
 
-/* While all five vote in time, no COMMIT is signed, and `high` is written with the decision. */
+/* While all five vote in time, only an opening block needs COMMITs. For other blocks, `high` is
+ * written with the decision. */
 void bft_commit_step(struct bft *b)
 {
     const struct bft_ref *high = &b->record.high.ref;
@@ -71,8 +72,9 @@ void bft_take_commit(struct bft *b, const struct bft_statement *statement)
 
 /* ---- proofs ---- */
 
-/* Makes the proof's block the target to decide. If both the old and the new target lack blocks, the
- * lower one is kept, so that a stream of proofs cannot starve it. */
+/* Makes the proof's block the target to decide, unless it is decided already or too far ahead. If
+ * both the old and the new target lack blocks, the lower one is kept, so that a stream of proofs
+ * cannot starve it. */
 static void aim(struct bft *b, const struct bft_proof *p)
 {
     const struct bft_ref *ref = &p->certificate.ref;
@@ -177,7 +179,7 @@ void bft_decide_step(struct bft *b)
             return;
         chain = bft_pool_walk(b, ref->slot, ref->block, true, &b->want);
         count = (uint32_t)(ref->slot - b->record.decided.slot);
-        if (chain == BFT_CHAIN_FOREIGN) /* needs three liars */
+        if (chain == BFT_CHAIN_FOREIGN) /* impossible with at most two liars */
             b->has_target = false;
         if (chain != BFT_CHAIN_WHOLE || b->decisions_count + count > BFT_UNAPPLIED_MAX)
             return;

@@ -95,7 +95,7 @@ void bft_send_change(struct bft *b)
     for (uint32_t i = 0; i < r->tail_count; i++) {
         const struct bft_block *block = bft_pool_find(b, r->tail[i].slot, &r->tail[i].block);
 
-        if (block == NULL) /* needs three liars */
+        if (block == NULL) /* impossible with at most two liars */
             return;
         m.change.tail[m.change.tail_count++] = *block;
     }

@@ -13,7 +13,7 @@ enum {
     BFT_MEMBERS = 5, /* numbered from 0; masks have one bit for each */
     BFT_ALL = (1 << BFT_MEMBERS) - 1,
     BFT_QUORUM = 4,   /* two quorums share three members, so one honest one */
-    BFT_TAIL_MAX = 4, /* a member votes at most this many slots past its highest certificate */
+    BFT_TAIL_MAX = 4, /* the most voted blocks after `high` that a record or CHANGE lists */
     BFT_BODY_BYTES_MAX = 2 * 1024 * 1024,
     BFT_HASH_BYTES = 32,
     BFT_SIGNATURE_BYTES = 64,
@@ -41,7 +41,7 @@ struct bft_block {
     struct bft_hash parent, body_hash;
     uint64_t time_ms; /* may be earlier than the parent's */
     struct bft_signature signature;
-    struct blob *body; /* the holder of the struct owns one reference; NULL: left out */
+    struct blob *body; /* NULL: left out; a decoded or pooled block owns one reference */
 };
 
 /* The host's functions for hashes, signatures and bodies. They must be deterministic in what they
@@ -62,7 +62,7 @@ struct bft_origin {
     uint8_t cell[16];
     uint64_t epoch, key_set;
     uint64_t slot;         /* the last slot before the key set */
-    struct bft_hash start; /* a hash of the five keys and the state at `slot` */
+    struct bft_hash start; /* a hash that covers at least the five keys */
 };
 
 struct bft_key_set {
@@ -83,8 +83,8 @@ struct bft_statement {
     struct bft_signature signature;
 };
 
-/* Every signed or hashed text starts with BFT_DOMAIN and a tag, which is a statement's kind or one
- * of the BFT_TAG values. */
+/* Every signed text starts with BFT_DOMAIN and a tag, which is a statement's kind or one of the
+ * BFT_TAG values. So does the text from which a block's hash is computed. */
 #define BFT_DOMAIN "coord-bft"
 enum { BFT_TAG_BLOCK = 16, BFT_TAG_GENESIS = 17, BFT_TAG_RECEIPT = 18 };
 
@@ -160,7 +160,7 @@ bool bft_statement_verify(const struct bft_key_set *t, const struct bft_statemen
 
 /* Computes ref.block, and body_hash if there is a body. */
 void bft_block_hash(const struct bft_key_set *t, struct bft_block *block);
-/* Hashes the block first. */
+/* Computes the block's hashes, and then signs it. */
 void bft_block_sign(const struct bft_key_set *t, struct bft_block *block);
 struct bft_statement bft_block_statement(const struct bft_block *block);
 bool bft_block_verify(const struct bft_key_set *t,
@@ -182,7 +182,8 @@ void bft_change_sign(const struct bft_key_set *t, struct bft_change *c);
 /* Checks all signatures, and that the tail continues `high`. Ignores bodies. */
 bool bft_change_verify(const struct bft_key_set *t, const struct bft_change *c);
 
-/* True if no honest member would sign both statements. It does not check the signatures. */
+/* Returns true only if no honest member would sign both statements. A COMMIT and a CHANGE must be
+ * passed in that order. It does not check the signatures. */
 bool bft_contradict(const struct bft_statement *first, const struct bft_statement *second);
 uint32_t bft_evidence_accused(const struct bft_evidence *e);
 bool bft_evidence_verify(const struct bft_key_set *t, const struct bft_evidence *e);

@@ -1,8 +1,8 @@
 /* store.c - what is written, and what is read back at a start.
  *
- * `record` runs ahead of `durable`. Votes, COMMITs, CHANGEs and decisions leave only when `durable`
- * covers them: a member that forgot one in a crash could contradict it, and would be one more liar.
- * Changes that are made during one write go into the next. */
+ * `record` runs ahead of `durable`. A vote, a COMMIT's certificate, a CHANGE's view and a decision
+ * are durable before they leave: a member that forgot one in a crash could contradict it, and would
+ * be one more liar. Changes that are made during one write go into the next. */
 #include "coordd/byzantine/agreement/core.h"
 #include "libcoord/base/check.h"
 
@@ -111,8 +111,8 @@ static bool load_item(struct bft *b, struct slice bytes)
     return good;
 }
 
-/* Schedules a stored vote to be signed and sent again, because it may not have left before the
- * crash. */
+/* Schedules a stored vote of the current view to be signed and sent again, because it may not have
+ * left before the crash. */
 static void repeat_vote(struct bft *b, const struct bft_ref *ref)
 {
     if (ref->view == b->record.view)

@@ -6,8 +6,8 @@
 #include "coordd/byzantine/agreement/core.h"
 
 enum {
-    JOIN_COUNT = 2,  /* at least one of two is honest */
-    LEAVE_COUNT = 3, /* two of three are honest, so all others join them */
+    JOIN_COUNT = 2,  /* with one liar, at least one of two is honest */
+    LEAVE_COUNT = 3, /* with one liar, two of three are honest, so all others join them */
 };
 
 /* ---- ALIVE ---- */
@@ -93,7 +93,7 @@ void bft_view_progress(struct bft *b)
     if (b->record.decided.view == b->record.view && b->opened_view != b->record.view) {
         b->opened_view = b->record.view;
         b->opened_ns = b->now_ns;
-        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* no tail in this view is that old */
+        if (b->now_ns >= b->peak_ns + ms_to_ns(BFT_PEAK_MS)) /* forget an old peak */
             b->peak_ms = 0;
         bft_forward_anew(b);
         b->doublings = 0;

@@ -4,7 +4,8 @@
  * honest leader cannot end that leader's view.
  *
  * Forwarding is paced, so an input's time starts when those ahead of it can have left. Short and
- * long inputs have a lane each: a flood of long ones gives a liar no time for a short one. */
+ * long inputs have a lane each: a flood of long ones does not extend the leader's time for a
+ * short one. */
 #include "coordd/byzantine/agreement/core.h"
 
 /* A round carries up to a body's size in each lane. Two consecutive full rounds carry at least that

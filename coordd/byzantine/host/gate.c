@@ -7,16 +7,16 @@
 
 enum { STATUS_REQUEST_BYTES_MAX = 64 };
 
-/* Returns whether the principal has the form PREFIX + number. A URI such as member://x is an
- * ordinary user's. */
+/* Returns whether the principal starts with `prefix`, and no slash follows. The number is not
+ * checked. A URI such as member://x is an ordinary user's. */
 static bool is_numbered(const char *principal, const char *prefix)
 {
     size_t length = strlen(prefix);
     return strncmp(principal, prefix, length) == 0 && principal[length] != '/';
 }
 
-/* Returns whether the request is a status request. It is decoded whole, because a later field of a
- * oneof replaces an earlier one. */
+/* Returns whether the request is a status request of at most STATUS_REQUEST_BYTES_MAX. It is
+ * decoded whole, because a later field of a oneof replaces an earlier one. */
 static bool asks_for_status(struct slice bytes)
 {
     if (bytes.length > STATUS_REQUEST_BYTES_MAX)

@@ -60,8 +60,7 @@ static void list_members(const struct join_config *c, struct store_identity *own
     for (uint32_t m = 0; m < MEMBERS; m++) {
         bool is_own = m + 1 == own->self;
         struct cell_member *to = &list->members[m];
-        /* The list needs an incarnation for each member, but only this member's own is ever
-         * read. */
+        /* The list needs an incarnation for each voter, and any will do. */
         *to = (struct cell_member){.id = m + 1,
                                    .role = MEMBER_VOTER,
                                    .incarnation = own->incarnation,

@@ -68,7 +68,8 @@ static void sign(void *context, struct slice text, struct bft_signature *ret)
     ECDSA_SIG_free(pair);
 }
 
-/* Returns a context that verifies with `key`, or NULL if the key is no point of the curve. */
+/* Returns a context that verifies with `key`, or NULL unless the key is an uncompressed point of
+ * the curve. */
 static EVP_PKEY_CTX *verifier_new(struct bft_key key)
 {
     char group[] = SN_X9_62_prime256v1;

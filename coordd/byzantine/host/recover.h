@@ -6,7 +6,7 @@
 #include "coordd/admin/epoch_config.h"
 #include "coordd/storage/inspect.h"
 
-/* Writes the backup, and returns the exit status. */
+/* Describes the member's state, and with --force writes the backup. Returns the exit status. */
 int byzantine_recover(const struct epoch_config *config, const struct inspection *old);
 
 #endif

@@ -138,7 +138,7 @@ static int check_epoch(const struct byzantine_restore *c, const struct state *st
 }
 
 /* Returns how long the command must wait so that the cell issues no number before the epoch's
- * second is over. The next `date +%s` is then higher. */
+ * second is over. The next `date +%s` is then higher. Returns 0 for --trust-clock or --clone. */
 static int64_t pause_ms(const struct byzantine_restore *c)
 {
     if (c->common.trusts_clock || c->common.clone[0] != '\0')

@@ -5,7 +5,7 @@
  *
  * Stored:
  *   the log       decided blocks with their proofs (EFFECT_PERSIST_ENTRY, EFFECT_PERSIST_FLOOR)
- *   items         votes, undecided blocks and evidence (EFFECT_PERSIST_ITEM)
+ *   items         votes, undecided blocks, evidence, key sets and more (EFFECT_PERSIST_ITEM)
  *   checkpoints   as in a Paxos cell
  * A server that has lost a part of its log or items may vote twice, so the host must not repair
  * them.

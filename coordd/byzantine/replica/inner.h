@@ -32,11 +32,11 @@ enum {
     BACKLOGS_MAX = 16384,
     BACKLOGS_BYTES_MAX = 64 * 1024 * 1024,
     OWN_SIGNATURES_KEPT = 32,
-    /* More than any read returns. */
+    /* The byte limit of a log read. It has room for a FETCH's entries at their largest. */
     LOG_READ_BYTES = BFT_FETCH_BLOCKS_MAX * (BFT_BODY_BYTES_MAX + 4096),
 };
 
-/* Keys of stored items. */
+/* Keys of stored items. members/reconfiguration.h has the others. */
 enum {
     ITEM_RECORD = 1,
     ITEM_NO_LEASE_OVER = 15,
@@ -57,7 +57,7 @@ struct stored_block {
 /* The server's writes. Only one is in progress at a time, and `next` collects the following one. */
 struct storing {
     struct effects next, writing;
-    bool next_agrees, writing_agrees; /* that write includes one of coordd/byzantine/agreement */
+    bool next_agrees, writing_agrees; /* `next` or `writing` has a BFT_EFFECT_STORE_RECORD */
     bool is_key_set_unwritten;        /* a state fetched now could be ahead of the stored key set */
     uint64_t sequence, written_count;
     int64_t retry_at_ns; /* when to repeat `writing`, which found no space; otherwise NEVER_NS */
@@ -79,7 +79,7 @@ struct caller {
     uint32_t party;
     struct served_link *link; /* set from the stream's first LinkMessage on */
     uint8_t tag[LINK_TAG_BYTES];
-    uint64_t waiting_count, waiting_bytes; /* its inputs that are not applied yet */
+    uint64_t waiting_count, waiting_bytes; /* its unapplied inputs; the bytes are an estimate */
 };
 
 /* A link at this server. It exists from when its Open or Attach arrives here, or is applied. */
@@ -89,7 +89,7 @@ struct served_link {
     struct list in_news;
     struct bft_hash input; /* the hash of its Open or Attach */
     struct caller *client; /* NULL: its stream has not arrived */
-    uint64_t id, session;  /* 0: the link has not begun, or was refused */
+    uint64_t id, session;  /* 0 until the link has begun; a refused link has no session */
     uint64_t number, reported_number, reports_count;
     struct blob *reply; /* owned; for the next report */
     bool over;
@@ -241,8 +241,8 @@ void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
 
 /* lease_note.c */
-/* Returns true if the server may attest to the end of a lease now. Otherwise the stored note that
- * it has attested to none is still being deleted. */
+/* Deletes the stored note which says that this server has declared no lease expired. Returns true
+ * once that is durable; only then may the server attest to the end of a lease. */
 bool lease_note_withdraw(struct bft_replica *r);
 void lease_note_tick(struct bft_replica *r);
 
@@ -277,7 +277,8 @@ void execute_request(struct bft_replica *r, struct caller *c, struct slice bytes
 /* view.c */
 Coord__V1__ByzantineStatus *view_status(void *replica);
 void view_tell_changes(struct bft_replica *r);
-/* Logs a note about a peer, only once for each link, so that a liar cannot fill the log. */
+/* Logs a note about a peer, at most once for each connection to it, so that a liar cannot fill the
+ * log. */
 void view_tell_of_peer(struct bft_replica *r, uint32_t member, const char *text);
 
 #endif
