@@ -1,8 +1,7 @@
 /* cell_config.h - the member list: the one replicated configuration of a cell.
  *
- * Consensus owns it (paxos/membership.h); everything else reads it. It is the value of
- * ENTRY_MEMBERS. A member keeps its place in `members` while it is listed, and masks have one bit
- * per place.
+ * In a Paxos cell, consensus owns it (paxos/membership.h), and it is the value of ENTRY_MEMBERS. A
+ * member keeps its place in `members` while it is listed, and masks have one bit per place.
  *
  * Pure. */
 #ifndef COORD_CONTRACT_CELL_CONFIG_H
@@ -25,7 +24,7 @@ enum {
     LEVEL_MEMBERS = 2,   /* ENTRY_MEMBERS and epochs */
     LEVEL_ACCESS = 3,    /* release 0.2: access lists, quotas and kept locks */
     LEVEL_BOUNDS = 4,    /* release 0.3 */
-    LEVEL_TRANSIENT = 5, /* release 0.4: transient nodes, and the cell admits to semaphores */
+    LEVEL_TRANSIENT = 5, /* release 0.4, which adds transient nodes */
     LEVEL_0_5 = 6,       /* release 0.5 */
     LEVEL_LATEST = LEVEL_0_5,
 };
@@ -33,7 +32,7 @@ enum {
 /* The numbers of both enums are stored and sent. */
 enum member_role {
     MEMBER_NONE = 0,    /* a free place */
-    MEMBER_INVITED = 1, /* has a token, but no directory or address yet */
+    MEMBER_INVITED = 1, /* listed, but not bound to a data directory yet */
     MEMBER_LEARNER = 2, /* receives the log; no quorum counts it */
     MEMBER_VOTER = 3,
     MEMBER_LEAVING = 4, /* voted out; needed until the new voters have chosen a barrier */
@@ -62,14 +61,14 @@ struct cell_member {
     uint64_t incarnation; /* identifies its data directory; 0: not bound to one yet */
     uint64_t joined_slot; /* the slot of the list that bound it to its directory; 0: a founder */
     uint64_t token_hash;  /* the hash of its invitation's token */
-    uint64_t invited_until_ms; /* when the invitation expires, in Unix time */
+    uint64_t invited_until_ms; /* the invitation's expiry in Unix time; 0: none */
     char address[CELL_ADDRESS_BYTES_MAX + 1];
     char zone[CELL_ZONE_BYTES_MAX + 1];
 };
 
 struct cell_config {
-    uint64_t epoch;         /* changes only by a restore or a forced recovery */
-    uint64_t origin;        /* hash of ENTRY_FOUND: tells two foundings with one cell id apart */
+    uint64_t epoch;         /* changes by a restore, a forced recovery or a founding by seats */
+    uint64_t origin;        /* tells two foundings with one cell id apart */
     uint64_t version;       /* rises by one with each list; 0: the founders */
     uint64_t voters_slot;   /* the slot of the last change of voters */
     uint64_t auto_after_ms; /* a spare replaces a voter that has been missing this long; 0: never */
@@ -95,7 +94,7 @@ static inline uint32_t member_seat(const struct cell_member *m)
     return m->seat != 0 ? m->seat : m->id;
 }
 
-/* Returns `id` if no member has that id. */
+/* Returns the seat of the member with this id, or `id` if there is no such member. */
 uint32_t cell_seat(const struct cell_config *c, uint32_t id);
 /* Returns the mask of the places that a founding of seats waits for before the cell serves
  * clients. */

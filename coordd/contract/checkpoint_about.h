@@ -18,8 +18,8 @@ struct checkpoint_about {
     uint32_t encoding; /* STATE_ENCODING of the program that made the hash; 0: not recorded */
     uint64_t hash[2];
     struct slice membership; /* borrowed */
-    /* The slot up to which the state was copied from another member and has not been compared
-     * since. 0: the member computed the state itself, or the field was not recorded. */
+    /* The slot at which the state was copied from another member, until a comparison at a later
+     * slot confirms it. 0: the state is no unconfirmed copy, or the field was not recorded. */
     uint64_t copied;
     /* If wrong_at is not 0, the state must not be used: the comparison at that slot found it wrong.
      * trusted_mask then has the places of the members with the correct state. */

@@ -9,14 +9,14 @@
 
 enum { LEVEL_AFTER_MS_DEFAULT = 60 * 60 * 1000 };
 
-/* The state of scheduled backups. The replica only copies it into status answers. */
+/* The state of scheduled backups, for status answers and metrics. */
 struct backup_status {
     uint64_t every_ms; /* 0: no schedule */
     uint64_t time_ms;  /* Unix time of the newest backup; 0: none */
-    char error[512];   /* the last attempt's error; "" if it succeeded */
+    char error[512];   /* why the last attempt failed or the current one hangs; otherwise "" */
 };
 
-/* Further warnings are left out. */
+/* The limits on transport_status.warnings. Further warnings are left out. */
 enum { TRANSPORT_WARNINGS_MAX = 8, TRANSPORT_WARNING_BYTES = 512 };
 enum { TRANSPORT_PRINCIPAL_BYTES = 256 };
 
@@ -30,7 +30,7 @@ struct founding_status {
 
 /* What the server has found out by asking the others (coordd/seats). */
 struct epoch_status {
-    /* No client is served before this time, until which a rival's leases may last. */
+    /* Clients must wait until this time, because a rival epoch's leases may last that long. */
     int64_t waits_until_ns;
     uint32_t rivals_count; /* servers of other epochs that answer */
     /* "" if there is no warning */
@@ -38,7 +38,7 @@ struct epoch_status {
     struct founding_status founding;
 };
 
-/* The fields of coord.v1.Vitals. */
+/* The fields of coord.v1.Vitals, except wall_ms. */
 struct machine_status {
     uint64_t disk_free_bytes, disk_bytes, sync_us, cpu_wait_us;
     bool disk_full;
@@ -56,20 +56,19 @@ struct client_certificate {
 
 struct client_certificates {
     struct client_certificate first; /* the one that ends first, soon or not */
-    /* For each principal, the first certificate that ends soon. They are sorted by their end. */
+    /* Certificates that end soon, sorted by their end, with at most one for each principal. */
     struct client_certificate expiring[VALIDITY_CLIENTS_MAX];
     uint32_t expiring_count;
 };
 
-/* What the network layer adds to status answers. */
+/* What the host tells the replica about its connections, certificates, machine and epoch. */
 struct transport_status {
     uint32_t plain_connections;
     /* Returns the number of the principal's connections to this member. The result is only
      * displayed. May be NULL. */
     uint32_t (*connections_of)(const void *context, const char *principal);
     const void *context; /* borrowed */
-    /* Fills *ret with the machine's figures, which are only displayed. It never blocks. May be
-     * NULL. */
+    /* Fills *ret with the machine's figures, for status answers. May be NULL. */
     void (*machine)(void *machine_context, struct machine_status *ret);
     void *machine_context; /* borrowed */
     bool has_certificate, certificate_fresh;
@@ -89,46 +88,47 @@ struct replica_config {
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t self;
     uint64_t incarnation;                               /* random at init, never 0 */
-    struct replica_member members[REPLICA_MEMBERS_MAX]; /* the founders; none if it joined */
+    struct replica_member members[REPLICA_MEMBERS_MAX]; /* the founders; may be empty */
     uint32_t members_count;
     uint32_t prepare_quorum; /* 0: majority */
     uint32_t accept_quorum;  /* 0: majority; the two must intersect */
     uint32_t lease_ms;       /* leader's lease, 0: REPLICA_LEASE_MS_DEFAULT */
-    uint32_t firm_ms;      /* the least time for which a grant outlasts a broken link; 0: default */
-    uint32_t heartbeat_ms; /* 0: a seventh of the lease */
+    uint32_t firm_ms; /* the least part of a grant that binds even if the link breaks; 0: default */
+    uint32_t heartbeat_ms;  /* 0: a seventh of the lease */
     bool aligns_heartbeats; /* send heartbeats together with the process's other cells */
     uint32_t rate_ppm;      /* bound on the drift of any two clocks' rates; 0: default */
-    /* If set, every read and KeepAlive waits until a quorum has answered a round that was sent
-     * after it arrived. No answer then depends on this machine's clock. */
+    /* If set, KeepAlives and all but stale reads wait until a quorum has answered a round that was
+     * sent after they arrived. Their answers then do not depend on this machine's clock. */
     bool distrusts_clocks;
-    bool audits_writes;        /* the audit log also gets every write */
+    bool audits_writes;        /* the audit log also gets ordinary writes that succeed */
     uint32_t log_keep_entries; /* applied entries kept in memory for lagging members; 0: default */
     /* The most entries that a member accepts while it has no state to apply them to; 0: default. */
     uint32_t log_unapplied_entries;
-    /* A batch with fewer commands waits for the slots in flight; 0: default. */
+    /* A batch with fewer commands may have to wait for the slots in flight; 0: default. */
     uint32_t pipeline_commands;
     uint32_t turn_work; /* the budget for one kind of work in a round (effects.work); 0: default */
     uint32_t promise_entries; /* the most entries in one message of a promise; 0: default */
-    /* A checkpoint begins when checkpoint_slots slots or checkpoint_bytes bytes of values have been
-     * applied since the last one. The log keeps log_keep_slots slots before a checkpoint, or the
-     * slots since the previous checkpoint. For each field, 0 selects the default. */
+    /* A checkpoint is due, at the latest, when checkpoint_slots slots or checkpoint_bytes bytes of
+     * values have been applied since the last one. The log normally keeps log_keep_slots slots
+     * before a checkpoint, or the slots since the previous checkpoint if those are fewer. For each
+     * field, 0 selects the default. */
     uint32_t checkpoint_slots;
     uint64_t checkpoint_bytes;
     uint32_t log_keep_slots;
-    /* The bytes of changes that one step passes to the disk; 0: default. */
+    /* The bytes of changes that a step normally hands to a checkpoint; 0: default. */
     uint32_t checkpoint_step_bytes;
-    /* The largest state that fits into this machine's memory; 0: no limit. */
+    /* This member's limit on the state's size in memory; 0: no limit. */
     uint64_t state_bytes_max;
     uint32_t compare_ms;     /* the interval between comparisons of the states; 0: default */
     uint32_t state_encoding; /* 0: STATE_ENCODING */
     uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
     bool level_hold;         /* the cell's level rises only on command */
-    /* Otherwise the level rises this long after all members support a higher one; 0: default. */
+    /* Unless held, the level rises this long after all members support a new one; 0: default. */
     uint64_t level_after_ms;
     uint64_t epoch;      /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */
     uint64_t pid;        /* for status answers */
     const char *version; /* constant */
-    uint64_t seed;       /* from the OS; seeds back-off, session secrets and session ids */
+    uint64_t seed;       /* from the OS; seeds the random delays of elections */
     const struct backup_status *backups;      /* borrowed; may be NULL */
     const struct transport_status *transport; /* borrowed; may be NULL */
 };

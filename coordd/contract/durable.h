@@ -15,8 +15,8 @@ struct stored_item {
 
 /* What the directory holds besides the log. */
 struct replica_durable {
-    uint64_t promised;         /* also the highest ballot ever used */
-    uint32_t longest_lease_ms; /* 0 only in a directory that was never used */
+    uint64_t promised;         /* the highest ballot promised, also to the member itself */
+    uint32_t longest_lease_ms; /* the longest leader's lease that was stored; 0: none */
     uint64_t used;             /* non-zero if a server has loaded this directory before */
     uint64_t last_slot;        /* the log's last slot; 0: the log is empty */
     /* The log's rows cannot be read, so none is loaded; the member must not vote until a snapshot

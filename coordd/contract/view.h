@@ -1,4 +1,7 @@
-/* view.h - a replica's report on itself. */
+/* view.h - a replica's report on itself.
+ *
+ * The comments describe a Paxos cell. A Byzantine cell approximates some fields, and leaves others
+ * at zero (byzantine/replica/view.c). */
 #ifndef COORD_CONTRACT_VIEW_H
 #define COORD_CONTRACT_VIEW_H
 
@@ -20,17 +23,18 @@ struct replica_view {
     bool lost;         /* the member has no state, and waits for a snapshot */
     bool quarantined;  /* its state differs from the majority's */
     bool crowded;      /* it holds so many unapplied entries that it accepts no more */
-    bool copied;       /* its state is a copy of another member's; see divergence.h */
+    bool copied;       /* its state is a copy that no comparison has confirmed (divergence.h) */
     uint64_t compared; /* the last slot at which its state matched the majority's */
-    bool serving;      /* leads, barrier applied */
+    bool serving;      /* it leads, has applied its barrier, and is in contact with a quorum */
     /* True if this member is serving, or follows a leader that has a quorum, so that a client gets
      * an answer or a redirect. */
     bool led;
     bool has_admitted; /* it has admitted a client since its start */
     enum fitness fitness;
     int64_t lease_until_ns; /* own lease as leader, 0 if none */
-    uint64_t cell_open;     /* nonzero once all members hold the founding entry */
-    /* The state's size in memory, and the limit that the leader knows (0: none). */
+    uint64_t cell_open;     /* nonzero once it has applied ENTRY_OPEN */
+    /* The state's size in memory, and its limit (0: none). A leader reports the lowest limit that
+     * it knows among the voters, and any other member its own. */
     uint64_t state_bytes, state_bytes_max;
     uint64_t transfer_bytes;               /* state_bytes of the snapshot that is arriving */
     uint32_t awaited[REPLICA_MEMBERS_MAX]; /* the ids that it waits for until the cell is open */

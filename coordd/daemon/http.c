@@ -48,8 +48,8 @@ static enum MHD_Result respond(struct http *h, struct MHD_Connection *connection
     return result;
 }
 
-/* Handles a request. libmicrohttpd's first call brings only the headers, and is not answered,
- * because that would end the connection. */
+/* Handles a request. libmicrohttpd's first call brings only the headers. For GET and HEAD that call
+ * is not answered, because an answer would end the connection. */
 static enum MHD_Result handle(void *context, struct MHD_Connection *connection, const char *path,
                               const char *method, const char *version, const char *upload,
                               size_t *upload_bytes, void **request)

@@ -12,7 +12,7 @@ enum {
     HTTP_CONNECTIONS_MAX = 32,
     HTTP_PEER_CONNECTIONS_MAX = 8,     /* per IP address, so that one cannot lock out the others */
     HTTP_IDLE_S = 10,                  /* an idle connection is closed after this time */
-    HTTP_HEADER_BYTES_MAX = 16 * 1024, /* a larger request is refused */
+    HTTP_HEADER_BYTES_MAX = 16 * 1024, /* a request with larger headers is refused */
 };
 
 enum http_status { HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };

@@ -4,7 +4,7 @@
 
 #include "coordd/byzantine/replica/inner.h"
 
-enum { REPLAY_SLOTS_MAX = 256, REPLAY_BYTES_MAX = 256 * 1024 }; /* limits for one step */
+enum { REPLAY_SLOTS_MAX = 256, REPLAY_BYTES_MAX = 256 * 1024 }; /* limits for one log read */
 
 /* ---- life ---- */
 
@@ -84,8 +84,9 @@ void catch_up_frame(struct bft_replica *r, uint32_t member, struct slice body)
 
 /* ---- the server's own log ---- */
 
-/* Keeps a newly decided block in memory. Otherwise, under steady load, each read of the log would
- * end before the latest decision, and the server would never catch up. */
+/* Keeps a newly decided block in memory, unless a state must be fetched first. Reads of the log
+ * alone would not catch up under steady load, because each would end before the latest
+ * decision. */
 void catch_up_decided(struct bft_replica *r, const struct bft_effect *e)
 {
     struct recent_block *recent = &r->catch_up.recent[e->ref.slot % RECENT_BLOCKS_MAX];

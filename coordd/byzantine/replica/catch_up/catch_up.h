@@ -27,8 +27,8 @@
 
 enum {
     CONFIRMATIONS_MIN = 3,         /* at least one of three servers is honest */
-    ROOTS_KEPT = 65536,            /* the roots of this many latest slots are kept */
-    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* the log keeps at least this many slots before a checkpoint */
+    ROOTS_KEPT = 65536,            /* the roots of at most this many latest slots are kept */
+    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* a cut after a checkpoint spares this many slots */
     /* Blocks kept in memory while the log is replayed; older ones are read from the log. */
     RECENT_BLOCKS_MAX = 32,
     /* The low bits of an EFFECT_READ_LOG's token are the member whose FETCH it answers, or one of
@@ -58,7 +58,7 @@ struct roots {
 /* A peer's answer about its log: the floor, and the last slot. */
 struct tip {
     uint64_t floor, slot;
-    struct blob *entry; /* owned; the entry of `slot`, with its proof; or NULL */
+    struct blob *entry; /* owned, or NULL; the last entry. `slot` is 0 unless its proof holds */
 };
 
 struct skipping {
@@ -68,14 +68,14 @@ struct skipping {
 };
 
 struct fetching {
-    uint64_t needs; /* the lowest slot of a state that this server can use */
+    uint64_t needs; /* the lowest slot of a state that this server asks for */
     struct root_poll poll;
     struct blob *first; /* owned; the first chunk's message while its root is polled, or NULL */
     struct lthash_digest root; /* the root that three peers have confirmed */
     struct lthash sum;         /* the hash of the records that have arrived */
     int64_t since_ns;          /* when the poll began, and later when the transfer began */
-    uint32_t unconfirmed;      /* a mask of the sources whose slot got no root from three peers */
-    uint32_t doublings;        /* how often the time allowed to a source has doubled */
+    uint32_t unconfirmed; /* a mask of the sources whose poll timed out since `needs` was set */
+    uint32_t doublings;   /* how often the time allowed to a source has doubled */
     uint64_t installed_count;
 };
 
@@ -96,7 +96,7 @@ struct catch_up {
 /* catch_up.c */
 void catch_up_init(struct bft_replica *r);
 void catch_up_release(struct bft_replica *r);
-/* Marks the state as lost, because the log does not continue it, and closes all streams. It may be
+/* Marks the state as lost, closes all streams, and prepares to fetch another state. It may be
  * called repeatedly. */
 void catch_up_lose(struct bft_replica *r);
 /* True if the state is lost and the server's own log cannot restore it. */
@@ -111,14 +111,14 @@ void catch_up_send(struct bft_replica *r, uint32_t members, const struct catch_u
 /* roots.c */
 void roots_init(struct bft_replica *r);
 void roots_remember(struct bft_replica *r); /* call it whenever `applied` has changed */
-/* Returns the root of a slot, borrowed until the next roots_remember. Returns NULL if the slot is
- * not applied yet, or is forgotten. */
+/* Returns the root of a slot, borrowed until the next roots_remember. Returns NULL if this server
+ * has no root for that slot, or no longer trusts it. */
 const struct lthash_digest *roots_at(const struct bft_replica *r, uint64_t slot);
 void roots_answer(struct bft_replica *r, uint32_t member, uint64_t slot);
 void roots_compare(struct bft_replica *r);
 void root_poll_take(struct root_poll *p, uint32_t member, const struct catch_up_message *m);
-/* Returns the root if three peers have given the same one. Otherwise it asks the peers that have
- * not answered, and returns NULL. */
+/* Returns the root if three peers have given the same one. Otherwise it returns NULL, and every
+ * ASK_AGAIN_MS it asks the peers that have not answered. */
 const struct lthash_digest *root_poll_step(struct bft_replica *r, struct root_poll *p);
 
 /* skipping.c */
@@ -132,8 +132,8 @@ void skipping_step(struct bft_replica *r);
 void fetching_init(struct bft_replica *r);
 void fetching_begin(struct bft_replica *r);
 void fetching_take(struct bft_replica *r, uint32_t member, const struct catch_up_message *m);
-/* Handles a storage event before storing_event does. Returns true if the event concerned only a
- * transfer. */
+/* Handles a storage event before storing_event does. Returns true if the event reports that a
+ * fetched checkpoint is saved; storing_event must not get that one. */
 bool fetching_event(struct bft_replica *r, const struct replica_event *e);
 void fetching_step(struct bft_replica *r);
 

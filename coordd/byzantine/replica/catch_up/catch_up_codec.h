@@ -11,7 +11,7 @@
 /* These numbers are sent in messages. */
 enum catch_up_kind {
     CATCH_UP_ASK_ROOT = 1, /* .slot; a peer that lacks that root does not answer */
-    CATCH_UP_ROOT,         /* .slot; .bytes and .number are the root's hash and bytes */
+    CATCH_UP_ROOT,         /* .slot; .bytes is the root's hash, .number the records' size */
     /* .slot is the sender's decided slot; a peer that still has the next one does not answer */
     CATCH_UP_ASK_TIP,
     CATCH_UP_TIP,       /* .slot is the log's floor, and .bytes its last entry */

@@ -10,8 +10,8 @@
 
 enum {
     POLL_MS = 3000,
-    /* A source is allowed GRACE_MS, plus a millisecond for each BYTES_PER_MS that it has sent. Both
-     * times double whenever a source was too slow. */
+    /* A source is allowed GRACE_MS, plus a millisecond for each BYTES_PER_MS that it has sent. The
+     * allowance doubles after a source was too slow, up to DOUBLINGS_MAX times. */
     GRACE_MS = 5000,
     BYTES_PER_MS = 1024,
     DOUBLINGS_MAX = 6,
@@ -57,8 +57,8 @@ static struct transfer_view view_of(const struct bft_replica *r)
 /* ---- attempts ---- */
 
 /* Sets the lowest slot to ask for. It prefers a recent slot, whose root even peers that have
- * restarted know. But a replaced machine has only the state at the end of its key set, so every
- * second attempt accepts that. */
+ * restarted know. But a replaced machine has only the state at the end of its key set. So while the
+ * peers are those of an earlier key set, every second call settles for the log's floor. */
 static void need_recent(struct bft_replica *r)
 {
     uint64_t logged = bft_status(r->bft).logged;
@@ -88,8 +88,8 @@ void fetching_begin(struct bft_replica *r)
 
 /* ---- chunks ---- */
 
-/* Builds the checkpoint's metadata. Only the hash is taken from the source, and the transfer checks
- * it. */
+/* Builds the checkpoint's metadata. Of the source's metadata it takes only the hash, which the
+ * transfer checks. */
 static struct blob *about_of(const struct bft_replica *r, const struct catch_up_message *m)
 {
     struct checkpoint_about theirs, ours = {.slot = m->slot, .encoding = r->config.state_encoding};

@@ -102,8 +102,8 @@ static void skip(struct bft_replica *r, const struct tip *tip)
     skipping_forget(r);
 }
 
-/* The tip is chosen only when the time for answers is over, so that a liar gains nothing by
- * answering first. A new key set begins after all tips of the old one. */
+/* Asks the peers that are ahead for their tips, and skips if it can. A tip is chosen only when the
+ * time for answers is over, so that a liar gains nothing by answering first. */
 void skipping_step(struct bft_replica *r)
 {
     struct skipping *s = &r->catch_up.skipping;

@@ -18,8 +18,8 @@ enum {
     BODY_INPUTS_MAX = 1024, /* a body with more inputs, or more receipts, is malformed */
     BODY_RECEIPTS_MAX = 256,
     /* Once a block has done BLOCK_WORK_MAX units of work, its further inputs are skipped (apply.c).
-     * A leader closes its block at BLOCK_REQUESTS_PLANNED inputs and requests, which usually do
-     * less. */
+     * To make that rare, a leader closes its block once it has BLOCK_REQUESTS_PLANNED inputs and
+     * requests. */
     BLOCK_WORK_MAX = 8192,
     BLOCK_REQUESTS_PLANNED = BLOCK_WORK_MAX / 4,
     INPUT_PARTIES = 1024, /* principals whose hashes collide are one party */
@@ -66,8 +66,9 @@ struct blob *body_encode(const struct body *b);
 /* Decodes a body. It checks bounds, but no signature. After a success, call body_release. */
 bool body_decode(struct slice bytes, struct body *ret);
 void body_release(struct body *b);
-/* Returns the shortage that at least two of the input's signers report. So one liar can neither
- * cause a shortage, nor hide one that all others have. */
+/* Returns SHORTAGE_NONE unless at least two of the input's signers report a shortage. Then it
+ * returns the more frequent kind, or SHORTAGE_MEMORY at a tie. So one liar can neither cause a
+ * shortage, nor hide one that all others have. */
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input);
 
 /* For bft_functions.valid: every receipt is genuine and no later than the block, and every input

@@ -1,8 +1,8 @@
 /* composing.c - builds bodies, and chooses the inputs of the leader's next block.
  *
  * The servers' inputs come first. Clients' inputs are in a start-time fair queue (Goyal, Vin, Cheng
- * 1996), where each party has an equal share. A stream has one input there at a time, so the
- * streams of a party take turns. */
+ * 1996), where each party has an equal share. An input enters the queue only after its stream's
+ * previous one is proposed or applied, so the streams of a party take turns. */
 #include "coordd/byzantine/replica/inputs/pool.h"
 
 enum {
@@ -124,7 +124,7 @@ static void take(struct inputs *p, struct avl *queue, struct entry *e)
     }
 }
 
-/* Fills the draft from the queue. Returns true if the draft is full. */
+/* Fills the draft with the inputs that can be proposed. Returns true if some did not fit. */
 static bool fill_draft(struct inputs *p)
 {
     struct avl queue = AVL_INIT;

@@ -186,7 +186,7 @@ bool input_class_of(struct slice input, struct input_class *ret)
                                 .stream = stream_of(PARTY_OF_SERVERS, input),
                                 .party = PARTY_OF_SERVERS,
                                 .view = in.view};
-    if (in.kind == INPUT_REPLACE) { /* so no member ever lags by two key sets */
+    if (in.kind == INPUT_REPLACE) { /* all other members must have reached this key set */
         ret->receipts = BFT_MEMBERS - 1;
         ret->among &= ~(1u << in.member);
     }

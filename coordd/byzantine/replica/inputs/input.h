@@ -21,8 +21,9 @@
 #include "coordd/state/byzantine/links.h"
 
 enum {
-    INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer request ends its link */
-    /* A message with more requests ends its link, because an input is applied as a whole. */
+    INPUT_REQUEST_BYTES_MAX = 1900 * 1024, /* a longer request closes the client's stream */
+    /* A message with more requests closes the client's stream, because an input is applied as a
+     * whole. */
     INPUT_REQUESTS_MAX = 16384,
     INPUT_PRINCIPAL_BYTES_MAX = 255,
     /* Four, so that an honest server that has attested to an OVER is among any four that answer a

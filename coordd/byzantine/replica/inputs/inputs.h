@@ -4,8 +4,9 @@
  * later under load, it sends a new receipt to all, with the input if that is short. When an input
  * has enough receipts and is the next one of its stream, bft_await starts a timer for the leader.
  *
- * A member holds an input if it has sent the input or a receipt for it. An input that nobody holds
- * is dropped. Each member may hold a limited number, so a liar displaces only its own inputs.
+ * This member holds the inputs that it has taken from clients or as offers. A peer holds those that
+ * are named in the receipts that it has sent. An input that nobody holds is dropped. Each member
+ * may hold a limited number, so a liar displaces only its own inputs.
  *
  * Pure. One struct serves one key set. */
 #ifndef COORD_BFT_REPLICA_INPUTS_H
@@ -19,15 +20,16 @@ enum {
      * dropped, and inputs_receive refuses further inputs of this member. */
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
-    /* This member stops holding an input after this long, unless its client has repeated it. */
+    /* This member's hold on an input expires this long after it last received or offered it. */
     INPUTS_OWN_MS = 10000,
-    INPUTS_PEER_MS = 3000,    /* a peer's hold on an input ends after this long */
+    INPUTS_PEER_MS = 3000,    /* a peer's hold expires after this long, unless it is renewed */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
-    INPUTS_TURN_MS = 750,     /* the length of a turn of offers, plus two round trips */
-    /* Timers for the leader run only for this many ready inputs, the oldest ones. */
+    INPUTS_TURN_MS = 750,     /* a turn of offers lasts this long plus two round trips */
+    /* The search of the ready inputs, oldest first, stops once it has found or started this many
+     * timers for the leader. */
     INPUTS_TIMED_MAX = 256,
-    /* A longer input is not sent with its receipt. A leader that lacks it gets it only through
-     * bft_await. */
+    /* A member does not relay a longer input with its receipt. It forwards such an input to the
+     * leader only through bft_await. */
     INPUT_RELAYED_BYTES_MAX = 1024,
     RECEIPT_AHEAD_MS = 5000, /* a receipt further ahead of wall time is ignored */
 };
@@ -55,13 +57,13 @@ void inputs_free(struct inputs *p);
 
 enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
-/* Takes an input from a client. The member will attest to it. */
+/* Takes an input from a client. After INPUTS_TAKEN, the member attests to it unless it is spent. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
 /* Like inputs_receive, for a short input that the member makes itself and repeats while it is due.
- * Offers and clients' inputs have separate limits. While more than INPUTS_OFFERED_MAX are due, they
- * take turns in the order of their hashes. An offer without a place still gets a receipt whenever a
- * peer has sent it. So a place at one honest member is enough, and offers that never get their
- * receipts block no others. */
+ * Offers have INPUTS_OFFERED_MAX places of their own. While more are due, they take turns in the
+ * order of their hashes. An offer without a place still gets a receipt if a peer has sent it. So a
+ * place at one honest member is enough, and offers that never get their receipts block no
+ * others. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
 /* Replaces INPUTS_OFFERED_MAX, so that a simulation reaches the bound. `most` is at least 1. */
 void inputs_limit_offers(struct inputs *p, size_t most);
@@ -69,7 +71,7 @@ void inputs_limit_offers(struct inputs *p, size_t most);
 void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns);
 /* The member's next receipts carry this value. */
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
-/* The member stops attesting to the inputs of this stream. */
+/* The member stops holding this stream's inputs, so it does not repeat its receipts for them. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
 /* The input is in a decided block. It causes no suspicion of the leader while the block waits to be
  * applied. */
@@ -80,17 +82,18 @@ void inputs_applied(struct inputs *p, const struct bft_hash *input, bool skipped
 /* Takes the bytes that a peer's inputs_host.send has sent, or those of a BFT_EFFECT_FORWARDED. */
 void inputs_take(struct inputs *p, uint32_t from, struct slice bytes, int64_t now_ns);
 /* Sends the receipts that are due, and returns when to call it again. Also call it after the
- * functions above, and after applying a block. A step of bft that follows within 50 ms sees the new
- * waiting inputs in time. */
+ * functions above, and after applying a block. It may call bft_await, so step bft within
+ * BFT_FORWARD_MS afterwards. */
 int64_t inputs_step(struct inputs *p, uint64_t applied, int64_t now_ns);
 
 /* Returns the next body to propose, or NULL. Call it while bft may propose, and pass *ret_time_ms
  * in BFT_EVENT_PROPOSE. */
 struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
-/* Whether inputs_step has a receipt to send, or an input has become ready. */
+/* True if inputs_step has a receipt to send, or must search the ready inputs again. */
 bool inputs_have_news(const struct inputs *p);
-/* Returns the mask of the members whose receipt for a waiting input has not arrived. */
+/* Returns the mask of the members whose receipt would count for the input, but has not arrived.
+ * Returns 0 for an unknown input. */
 uint32_t inputs_lacking(const struct inputs *p, const struct bft_hash *input);
 size_t inputs_count(const struct inputs *p);
 

@@ -12,8 +12,8 @@
 #include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 
-/* A receipt starts the leader's timer only if it is at most this far ahead. The leader then accepts
- * it even if its wall time differs. */
+/* A receipt starts the leader's timer only if it is at most this far ahead. That is less than
+ * RECEIPT_AHEAD_MS, so a leader whose wall time is slightly behind accepts it too. */
 enum { TIMED_AHEAD_MS = 2000 };
 
 /* A verified receipt, or one of this member. The inputs that it names share it. */
@@ -26,7 +26,7 @@ struct held_receipt {
 };
 
 struct hold {
-    /* In the member's holdings, oldest first; empty if the member does not hold the input. */
+    /* A node in the member's holdings; empty if the member does not hold the input. */
     struct list in_member;
     struct entry *entry;
     int64_t since_ns;
@@ -99,8 +99,8 @@ struct inputs {
 /* pool.c */
 avl_compare entry_by_number; /* the key is a struct input_class */
 bool entry_is_held(const struct entry *e, uint32_t member);
-/* Returns the mask of members whose receipt for the input has applied at least `applied_min`, and
- * is no later than `until_ms`. */
+/* Returns the mask of the members in class.among whose receipt for the input has an `applied` of at
+ * least `applied_min`, and a `wall_ms` of at most `until_ms`. */
 uint32_t entry_receipts(const struct entry *e, uint64_t applied_min, uint64_t until_ms);
 /* Like entry_receipts, but without this member's unsigned receipt, which counts only in its own
  * blocks. */

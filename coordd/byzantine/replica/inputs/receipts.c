@@ -2,8 +2,8 @@
 #include "coordd/byzantine/replica/inputs/pool.h"
 #include "libcoord/base/check.h"
 
-/* Each receipt in a block costs every member a check. So the next one waits this long, or until a
- * block is applied, and names all that has arrived meanwhile. */
+/* Each receipt in a block costs every member a check. So after a receipt, new inputs gather for
+ * this long, or longer under load. An applied block, a tick or a full batch can end that wait. */
 enum { GATHER_MS = 4 };
 
 /* ---- filing ---- */
@@ -127,7 +127,8 @@ void receipts_tell_leader(struct inputs *p)
     }
 }
 
-/* Sends one message per tick. Its inputs move to the end of the list, so all get their turn. */
+/* Sends all peers one new receipt for the held inputs that are due for a relay, if there are any.
+ * Those inputs move to the end of the list, so all get their turn. */
 void receipts_relay(struct inputs *p)
 {
     struct list *head = &p->held[p->self].list, *at = head->next;

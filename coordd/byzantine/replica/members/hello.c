@@ -82,9 +82,9 @@ static void judge_own_directory(struct bft_replica *r, uint32_t member, struct s
 
 /* ---- key sets ---- */
 
-/* True if the member has decided nothing for STALLED_MS, or has no key set. A member whose decided
- * blocks wait for its own disk is not stalled. If two such members gave up their states, too few
- * would be left to confirm a root beside a liar. */
+/* True if this member has no key set, or has known of a later one for STALLED_MS without deciding
+ * anything. A member whose decided blocks wait for its own disk is not stalled. If two such members
+ * gave up their states, too few would be left to confirm a root beside a liar. */
 static bool is_stalled(struct bft_replica *r)
 {
     struct reconfiguration *s = &r->reconfiguration;

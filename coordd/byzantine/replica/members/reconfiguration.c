@@ -126,7 +126,8 @@ void reconfiguration_init(struct bft_replica *r)
     r->items_count = kept;
 }
 
-/* At a first start, the items are stored in the same write as the first record of votes. */
+/* At a founder's first start, this also stores the first key set. Those items are durable no later
+ * than the first record of votes. */
 void reconfiguration_loaded(struct bft_replica *r)
 {
     struct reconfiguration *s = &r->reconfiguration;

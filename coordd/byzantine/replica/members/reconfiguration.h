@@ -1,6 +1,6 @@
 /* reconfiguration.h - how a server passes from one key set to the next; private.
  *
- * A server has three key sets, which differ only while it catches up:
+ * A server has three key sets, which can differ while it catches up or once it is replaced:
  *   r->key_set   that of its votes. It changes when the last block is durable, or on the word of
  *                three peers.
  *   the state's  changes when that block is applied.
@@ -24,7 +24,7 @@
 #include "coordd/state/byzantine/root.h"
 
 enum {
-    /* Never exceeded, because no write has more decisions. */
+    /* The entries of a struct ending come from one write, and no write has more decisions. */
     ENDING_ENTRIES_MAX = 2 * BFT_CHAIN_MAX,
     TOKEN_ENDING = 7, /* see TOKEN_KIND_BITS */
 };
@@ -52,7 +52,7 @@ struct ending {
     struct bft_key_set signing;
     struct key_set next;
     struct blob *entries[ENDING_ENTRIES_MAX]; /* owned; the entries from next.slot on */
-    uint32_t count;                           /* 0: this server has seen no key set end */
+    uint32_t count;                           /* 0: no key set's last block is stored here */
     struct ending_read reads[BFT_MEMBERS];
     /* The slot of `root`; 0: the server never had the state of a key set's last slot. */
     uint64_t root_slot;
@@ -72,7 +72,7 @@ struct asked {
     struct blob *input; /* owned; without a view. NULL: there is none */
     int64_t until_ns;
     struct bft_hash attested; /* the hash of the input in this server's latest receipt */
-    uint64_t view;            /* the view that this input names */
+    uint64_t view;            /* the view that the attested input names, or 0 */
 };
 
 struct asking {
@@ -80,7 +80,7 @@ struct asking {
     /* stored_view is durable when storing.written_count reaches `write` */
     uint64_t stored_view, write;
     uint64_t void_view; /* the latest view with receipts for an abandoned request, or 0 */
-    int64_t void_at_ns; /* when void_view must end */
+    int64_t void_at_ns; /* when to suspect the leader of void_view */
 };
 
 struct reconfiguration {
@@ -121,15 +121,17 @@ void key_set_store(struct bft_replica *r, uint64_t key, const struct key_set *ke
 void key_set_signing(struct bft_replica *r, const struct key_set *key_set, struct bft_key_set *ret);
 
 /* ending.c */
-/* Returns false if it is damaged. */
+/* Loads a stored item about the end of a key set. Returns false if the item is damaged. */
 bool ending_load(struct bft_replica *r, const struct stored_item *item);
 bool ending_loaded(struct bft_replica *r);
 /* Sees each effect of coordd/byzantine/agreement before it is executed. Returns true if the effect
  * comes after the end of the key set, and must be dropped. */
 bool ending_takes(struct bft_replica *r, const struct bft_effect *e);
-/* Stores the root if the state is that of a key set's last slot, whether applied or fetched. */
+/* Stores the root if the state is that of a key set's last slot, whether applied or fetched. It
+ * does not replace the root of a later slot. */
 void ending_keep_root(struct bft_replica *r);
-/* Handles a frame about the end of a key set. Returns false for any other frame. */
+/* Handles a BFT_FRAME_ENDING of the current key set, and any frame of the ended one. Returns false
+ * for other frames. */
 bool ending_frame(struct bft_replica *r, uint32_t member, uint8_t kind, struct slice genesis,
                   struct slice body);
 /* Handles the result of a log read. Returns false if ending.c did not ask for it. */

@@ -1,11 +1,11 @@
 /* upgrade.c - see upgrade.h. A LEVEL frame has the program's level (4), whether the sender wants it
- * (1), and whether it holds the level (1). A program that sends none has LEVEL_BOUNDS. */
+ * (1), and whether it holds the rise back (1). A program that sends none has LEVEL_BOUNDS. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
 enum {
     TELL_EVERY_MS = 500,
-    ASKED_MS = 5000, /* an operator's request expires after this long, unless it is repeated */
+    ASKED_MS = 5000, /* a request to raise the level expires this long after its last repeat */
 };
 
 void upgrade_init(struct bft_replica *r, const struct replica_durable *durable)

@@ -2,8 +2,7 @@
  *
  *   1. Each member tells the others the level of its program, and whether it wants that level now.
  *   2. When all five want it, each marks its directory, which no older program opens from then on.
- *   3. Each then attests to a LEVEL input. That needs all five receipts, and sets the state's
- * level.
+ *   3. Each then attests to a LEVEL input. It needs five receipts, and sets the state's level.
  *
  * So no honest member meets a block that its program cannot apply. A liar can only prevent a rise.
  */

@@ -5,7 +5,7 @@
 #include "libcoord/base/check.h"
 
 enum {
-    PROGRESS_EVERY_MS = 5000, /* measured by the blocks' times */
+    PROGRESS_EVERY_MS = 5000, /* the interval of progress marks, in the blocks' time */
     ROUND_TURNS = 2,
 };
 

@@ -41,7 +41,7 @@ struct blocks {
     struct list waiting; /* decided blocks; the first may be partly applied */
     size_t count, bytes;
     uint64_t round_work;   /* in the units of service/budget.h */
-    struct arena arena;    /* holds applying.message */
+    struct arena arena;    /* holds applying.message.request */
     struct buffer command; /* the last command, encoded; its results point into it */
 };
 
@@ -49,8 +49,8 @@ struct bft_replica;
 
 void blocks_init(struct bft_replica *r);
 void blocks_release(struct bft_replica *r);
-/* Queues a decided block, with its own reference to `body`, and applies as much as the round
- * allows. */
+/* Queues a decided block, with its own reference to `body`. A server that does not serve applies it
+ * at once. A serving one begins it now if no other block waits and the round has budget left. */
 void blocks_add(struct bft_replica *r, uint64_t slot, uint64_t time_ms, struct blob *body);
 void blocks_next_round(struct bft_replica *r);
 /* Applies all waiting blocks. Call it before the key set or the service ends. */

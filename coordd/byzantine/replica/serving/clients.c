@@ -1,5 +1,5 @@
-/* clients.c - handles what clients send. Messages become inputs, and Beats and direct reads are
- * answered at once. */
+/* clients.c - handles what clients send. Messages become inputs; Beats and direct reads bypass the
+ * log. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
@@ -49,8 +49,8 @@ void clients_close(struct bft_replica *r, struct caller *c, enum stream_status s
     forget(r, c);
 }
 
-/* Closes the client and returns false. Each function that takes a message returns false if it has
- * closed its client. */
+/* Closes the client and returns false. The take_* functions below likewise return false if they
+ * have closed their client. */
 static bool refuse(struct bft_replica *r, struct caller *c, const char *why)
 {
     clients_close(r, c, STREAM_STATUS_INVALID_ARGUMENT, why);

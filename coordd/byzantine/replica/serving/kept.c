@@ -28,7 +28,8 @@ static const struct kept_timer *find(const struct kept_timers *t, const struct k
 }
 
 /* Gives each kept lock a timer. While the state's time stands still, a renewal can leave a lock's
- * end unchanged. So a timer that started at the current state's time is restarted. */
+ * end unchanged. So a timer that started at the current state's time is restarted, if that makes it
+ * end later. */
 static void start_timers(struct bft_replica *r)
 {
     struct kept_timer *list = check_calloc(state_keeps_count(r->state) + 1, sizeof *list);

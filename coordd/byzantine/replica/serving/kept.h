@@ -1,9 +1,9 @@
 /* kept.h - when a server attests to the end of a kept lock; private.
  *
- * An end is a wall time, so that it outlasts restarts. When a server first sees an end, it also
- * starts a monotonic timer for the time that is left. It attests once both have passed. So a step
- * of the wall clocks ends no lock early, and a server that learns of a lock late does not prolong
- * it. */
+ * An end is a wall time, so that it outlasts restarts. A server that hears a quorum also starts a
+ * monotonic timer for the time that is left. It attests once the end has passed and the timer, if
+ * there is one, has run out. So a later step of the wall clocks does not end the lock early, and a
+ * server that learns of a lock late does not prolong it. */
 #ifndef COORD_BFT_REPLICA_KEPT_H
 #define COORD_BFT_REPLICA_KEPT_H
 
