@@ -37,9 +37,9 @@ struct listeners {
     struct rpc_addresses addresses;
 };
 
-/* Listens on `text` (host:port) and on the matching abstract UNIX socket, if there is one. If any
- * socket fails, none stays open, and `why` (RPC_WHY_BYTES) has the reason. [::] and 0.0.0.0 mean
- * all addresses of both families. */
+/* Listens on `text` (host:port) and on the matching abstract UNIX socket, if there is one. On
+ * failure no socket stays open, and `why` (RPC_WHY_BYTES) has the reason. [::] and 0.0.0.0 mean all
+ * addresses of both families. */
 MUST_USE enum rpc_result listeners_open(const char *text, struct listeners *ret, char *why);
 /* Like listeners_open, but without the UNIX socket. */
 MUST_USE enum rpc_result listeners_open_tcp(const char *text, struct listeners *ret, char *why);

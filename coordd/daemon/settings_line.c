@@ -30,9 +30,9 @@ static bool is_finished(const char *text)
            (strncmp(text, "//", 2) == 0 && (text[2] == '\0' || lookalike_blanks(text + 2) > 0));
 }
 
-/* Returns where the comment starts, or the end of the text if there is none. A comment needs a
- * blank before it, because a path may contain the same characters. The exception is a "#" with no
- * slash before it. */
+/* Returns where the comment starts, or the end of the text if there is none. After a value, a
+ * comment needs a blank before it, because a path may contain the same characters. The exception is
+ * a "#" with no slash before it. */
 static char *comment_start(char *text)
 {
     bool is_path = false;

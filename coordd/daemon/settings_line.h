@@ -1,14 +1,14 @@
 /* settings_line.h - the syntax of a settings file: lines, keys, quotes and comments. Pure.
  *
  * The functions work in place. Special blanks and typographic quotes count as their ASCII forms
- * around a value, and are unchanged within it. */
+ * around a value, and settings_line_parse leaves them unchanged within it. */
 #ifndef COORD_DAEMON_SETTINGS_LINE_H
 #define COORD_DAEMON_SETTINGS_LINE_H
 
 #include <stdbool.h>
 
 struct settings_line {
-    char *key;   /* NULL: the line is empty or a comment */
+    char *key;   /* NULL: the line is empty, is a comment, or has no "=" */
     char *value; /* without quotes and comment */
     bool quoted;
 };
@@ -19,7 +19,7 @@ char *settings_line_next(char **rest);
  * if the line has a key. */
 const char *settings_line_parse(char *line, struct settings_line *ret);
 /* Turns special spaces in an unquoted path into plain ones. Returns NULL, or a message if the path
- * looks like the syntax of another file format. */
+ * has an invisible character, or punctuation that suggests another file format. */
 const char *settings_line_bare_path(char *path);
 
 #endif

@@ -1,5 +1,5 @@
-/* tls_files.h - reads and checks the files of tls_dir. On failure `why` (TLS_WHY_BYTES) names the
- * file and the cause, and never quotes its content. */
+/* tls_files.h - reads and checks the files of tls_dir. On failure `why` (TLS_WHY_BYTES) gives the
+ * cause, and never quotes a file's content. */
 #ifndef COORD_DAEMON_TLS_FILES_H
 #define COORD_DAEMON_TLS_FILES_H
 
@@ -10,8 +10,8 @@
 /* A larger file is refused, and so is a crl.pem with more lists. */
 enum { TLS_FILE_BYTES_MAX = 16 * 1024 * 1024, TLS_FILE_LISTS_MAX = 256 };
 
-/* Returns a number that changes when one of the files is written, replaced or removed, or gets
- * another mode. */
+/* Returns a number that changes when ca.pem, cert.pem, key.pem or crl.pem is written, replaced or
+ * removed, or gets another mode. */
 uint64_t tls_files_version(const char *dir);
 uint64_t tls_file_version(uint64_t seed, const char *path);
 

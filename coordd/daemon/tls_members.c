@@ -1,4 +1,4 @@
-/* tls_members.c - the setting tls_members; see tls_names.h. It needs no OpenSSL. */
+/* tls_members.c - the setting tls_members; see tls_names.h. It calls no OpenSSL function. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,8 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Returns whether the text, which is valid UTF-8, has a control character of the ranges C0 or
- * C1. */
+/* Returns whether the text, which is valid UTF-8, has a control character: C0, DEL or C1. */
 static bool has_control(const unsigned char *text, int length)
 {
     for (int i = 0; i < length; i++) {

@@ -4,7 +4,7 @@
 
 #include "coordd/daemon/page.h"
 
-/* Adds the metrics to the page, except those that /proc does not show. */
+/* Adds the metrics to the page, except those that cannot be read. */
 void usage_describe(struct page *p);
 
 /* These return the number of open descriptors and its limit, or 0 if that is unknown. */

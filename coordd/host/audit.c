@@ -27,7 +27,7 @@ struct audit {
     const char *dir; /* borrowed */
     struct worker worker;
     struct audit_queue queue; /* guarded by the worker's mutex */
-    bool wants_lines;         /* guarded likewise; the thread sleeps until the queue changes */
+    bool wants_lines;         /* guarded likewise; false while a failed write awaits its retry */
 };
 
 struct output {

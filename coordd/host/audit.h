@@ -2,8 +2,8 @@
  *
  *   2027-01-09T10:00:00.120Z denied who=alice op=put path=/shop/stock list=/shop times=17
  *
- * Any thread may add an entry. Only the audit thread waits for the disk. Values are escaped as in
- * log.h. */
+ * Any thread may add an entry, and does not wait for the disk when it does. Values are escaped as
+ * in log.h. */
 #ifndef COORD_HOST_AUDIT_H
 #define COORD_HOST_AUDIT_H
 

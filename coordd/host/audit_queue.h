@@ -13,7 +13,7 @@
 
 enum {
     AUDIT_REPEAT_MS = 60000,
-    AUDIT_REPEATS_MAX = 1024,        /* distinct refusals; beyond it the oldest is written */
+    AUDIT_REPEATS_MAX = 1024,        /* distinct refusals; beyond it the oldest is evicted */
     AUDIT_REFUSALS_PER_SECOND = 100, /* lines; further refusals are dropped */
     AUDIT_QUEUE_BYTES_MAX = 4 * 1024 * 1024, /* beyond it entries are dropped */
     AUDIT_QUEUE_BYTES_ADMIN = 1024 * 1024,   /* extra room for AUDIT_CLASS_ADMIN */

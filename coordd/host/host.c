@@ -1,5 +1,5 @@
-/* host.c - see host.h. Each function that may log, use the disk or start a thread does so in the
- * cell's scope. */
+/* host.c - see host.h. The host is loaded, opened, stepped and closed in its cell's scope
+ * (scope.h). */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <string.h>
@@ -355,7 +355,7 @@ void host_close(struct host *h)
     struct scope *outer = scope_enter(&h->scope);
     CHECK(d->rpc == NULL);
     backups_free(h->backups);
-    saver_free(d->saver); /* first, because it calls the journal */
+    saver_free(d->saver); /* before the journal, which the saver calls */
     journal_free(d->journal);
     audit_close(replace_audit(h, NULL));
     if (d->fault == 0)

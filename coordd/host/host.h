@@ -1,16 +1,17 @@
 /* host.h - one running cell: its replica, its directory and its threads.
  *
- *   host_new -> host_load -> host_open -> host_step ... -> host_disconnect -> host_close ->
- * host_free
+ *   host_new -> host_load -> host_open -> host_step ... ->
+ *   host_disconnect -> host_close -> host_free
  *
  * A closed host may be loaded again. host_load and host_close wait for the disk, so any one thread
  * may call them while the network thread leaves the host alone. Unless a comment says otherwise,
  * the other functions are for the network thread.
  *
- * A fault is a halt of the replica, or a disk that fails or hangs. From then on the replica gets no
- * event and sends nothing, and the next host_step ends its links and streams. The host is then
- * abandoned: its threads may be stuck, and closing a database would write to it. So it must not be
- * closed or freed, and its port must not be freed. */
+ * A fault is a halt of the replica, a disk that fails or hangs, or another error that is passed to
+ * host_fail. From then on the replica gets no event and sends nothing, and the next host_step ends
+ * its links and streams. Unless it was closed before the fault, the host is then abandoned: its
+ * threads may be stuck, and closing a database would write to it. So it must not be closed or
+ * freed, and its port must not be freed. */
 #ifndef COORD_HOST_HOST_H
 #define COORD_HOST_HOST_H
 
@@ -77,7 +78,8 @@ void host_load_revocations(struct host *h, struct reloader *reloader);
  * closed. */
 struct epoch_status *host_epoch_status(struct host *h);
 
-/* Returns the deadline for the next host_step, or NEVER_NS if the host is not open. */
+/* Returns the deadline for the next host_step. It is NEVER_NS if the host is not open, or if
+ * host_is_removed. */
 int64_t host_wake_at_ns(const struct host *h);
 /* Steps the replica if it has work, and handles a fault. Call it after each port_poll, with the
  * current time. Returns the time at which the step ended, or `now_ns` if there was none. Does
@@ -86,18 +88,20 @@ int64_t host_step(struct host *h, int64_t now_ns);
 /* Refreshes the transport status and the listener's connection quotas, if the host is open. Call it
  * several times a second. */
 void host_look(struct host *h);
-/* Prepares for the end of the process: shortens the disk timeout, and makes a leader step down. */
+/* Prepares for an orderly stop of the cell: shortens the disk timeout, and makes a leader step
+ * down. */
 void host_stop(struct host *h);
 
 /* Closes the host's peer links and client streams with the message `text`, if the host is open. */
 void host_disconnect(struct host *h, const char *text);
-/* Finishes the current transaction, stops the disk threads and releases the directory. */
+/* Lets the log thread finish its queued writes, and stops the disk threads. Then releases the
+ * directory, unless a fault has occurred meanwhile. */
 void host_close(struct host *h);
 
 /* ---- for any thread ---- */
 
-/* Gives the host a fault with this exit status, which stops the cell. The caller logs the
- * reason. */
+/* Gives the host a fault with this exit status, which stops the cell. An earlier fault keeps its
+ * status. The caller logs the reason. */
 void host_fail(struct host *h, int status);
 /* Returns the exit status of the host's fault, or 0 if it has none. */
 int host_fault(const struct host *h);
@@ -121,7 +125,7 @@ struct host_counters {
     struct replica_view view;
     struct rpc_counters rpc;
     const struct client_certificates *clients; /* borrowed */
-    uint64_t events_count;                     /* events given to the replica since host_load */
+    uint64_t events_count;                     /* events given to the driver since host_load */
     uint64_t load_ms;
     const struct engine *engine; /* borrowed until the next step */
     struct journal *journal;     /* likewise */

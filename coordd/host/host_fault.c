@@ -103,7 +103,8 @@ void host_disk_hung(void *context)
 }
 
 /* Ends a halted cell without any clean-up, because what is not durable by now must not become so.
- * Only the verdict on an outdated directory is saved, for the next start. */
+ * Only the table for rollback detection is saved, so that the next start knows of an outdated
+ * directory. */
 static void *finish_halt(void *context)
 {
     struct host *h = context;

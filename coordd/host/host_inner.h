@@ -23,8 +23,8 @@ struct host {
     pthread_mutex_t audit_mutex; /* for the listener's thread; guards the next field */
     struct audit *audit;         /* owned */
 
-    /* These fields are valid from host_load to host_close. driver.rpc is set while the host is
-     * open. */
+    /* These fields belong to the loaded replica; host_load and host_open set them up. driver.fault
+     * and transport.epoch are valid at any time. driver.rpc is set while the host is open. */
     struct loaded loaded;
     struct driver driver; /* its rpc, journal and saver are owned */
     struct backups *backups;
@@ -47,7 +47,7 @@ void host_log_failed(void *context, enum store_result result);
 void host_checkpoint_failed(void *context, enum store_result result);
 void host_disk_hung(void *context);
 /* Returns the words that log a fault's effect: "exiting", or "stopping this cell" if the process
- * has other cells. */
+ * has several directories or a cells_dir. */
 const char *host_consequence(const struct host *h);
 /* Disconnects an open host that has a fault, and marks its cell as down at the port. The network
  * thread calls it. */

@@ -73,8 +73,8 @@ uint64_t host_connection_quota(struct host *h, const char *principal)
     return connection_quotas_limit(h->connection_quotas, principal);
 }
 
-/* Returns whether this member is still waiting to become a voter. A spare in an added seat is not
- * waiting: the next seat may start only when this one is ready. */
+/* Returns whether this member is still waiting to become a voter, is leaving or is not listed. A
+ * spare in an added seat is not waiting: the next seat may start only when this one is ready. */
 static bool awaits_vote(const struct cell_config *list, const struct host_counters *c)
 {
     const struct cell_member *self = cell_find(list, c->self);

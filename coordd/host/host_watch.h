@@ -4,7 +4,8 @@
 
 struct host;
 
-/* Runs `work` on this thread. If it outlasts disk_timeout_ms, the host gets a fault. */
+/* Runs `work` on this thread, as one disk operation. If the watchdog finds that it hangs, the host
+ * gets a fault. */
 void host_watch(struct host *h, void (*work)(void *context), void *context);
 
 #endif

@@ -15,7 +15,7 @@
 enum { SYNC_MS = 1000 }; /* delay of a sync, because the log's own syncs share the disk */
 
 struct positions {
-    struct positions_file file; /* only the thread uses this field and the next */
+    struct positions_file file; /* while the thread runs, only it changes this and the next */
     int error_told;
     struct worker worker;
     struct buffer waiting; /* guarded by the worker's mutex; empty: nothing is new */

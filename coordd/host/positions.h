@@ -11,11 +11,12 @@ struct positions;
 MUST_USE enum store_result positions_open(const char *directory, uint64_t incarnation,
                                           struct buffer *table, bool *ret_copied,
                                           struct positions **ret, char *why, size_t why_bytes);
-/* True if the server that last wrote the file did not stop cleanly. */
+/* True if the server that last wrote the file had left it marked as in use, as a crash does. */
 bool positions_was_running(const struct positions *p);
 /* Gives the thread a copy of the table to save, as EFFECT_SAVE_POSITIONS asks. */
 void positions_save(struct positions *p, struct slice table);
-/* Waits until the last table is durable, and frees `p`. Accepts NULL. */
+/* Waits until the thread has written and synced the last table, and frees `p`. A failure only
+ * causes a warning. Accepts NULL. */
 void positions_close(struct positions *p);
 
 #endif

@@ -12,7 +12,7 @@ struct watchdog;
 /* All pointers are borrowed until watchdog_free. */
 struct watchdog_options {
     const char *directory;
-    uint32_t timeout_ms;     /* for one disk operation; 0: it only warns */
+    uint32_t timeout_ms;     /* per operation, plus time for its size; 0: none until a stop */
     const char *consequence; /* what a timeout leads to, for the log */
     /* Reports a timeout. The watchdog's thread calls it, and then ends. */
     void (*hung)(void *context);
@@ -22,7 +22,7 @@ struct watchdog_options {
 /* Starts a thread that watches the disk operations of the caller's scope (scope.h). Returns NULL if
  * the thread cannot be created. */
 struct watchdog *watchdog_new(const struct watchdog_options *options);
-/* Shortens the timeout of a hung operation to seconds, because the server is shutting down. */
+/* Shortens the timeout of a hung operation to seconds, because the cell is being stopped. */
 void watchdog_shorten(struct watchdog *w);
 /* Accepts NULL. */
 void watchdog_free(struct watchdog *w);

@@ -150,7 +150,7 @@ int cell_identify(struct process_cell *c, const struct store_identity *own)
     }
     c->is_known = true;
     memcpy(c->id, own->cell, sizeof c->id);
-    if (strcmp(c->name, own->cell_name) != 0) /* other threads may be logging it */
+    if (strcmp(c->name, own->cell_name) != 0) /* other threads may be reading the name to log it */
         memcpy(c->name, own->cell_name, sizeof c->name);
     if (process_is_shared(p))
         host_set_name(c->host, c->name);

@@ -9,7 +9,7 @@
 enum {
     REQUEST_TAG =
         COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED,
-    REQUEST_BYTES_MAX = 256, /* the replica refuses a longer one as invalid */
+    REQUEST_BYTES_MAX = 256, /* a longer request goes to the replica, which does not serve it */
     ADDRESSES_MAX = 32,      /* further ones are left out */
 };
 

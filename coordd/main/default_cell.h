@@ -9,13 +9,16 @@
 
 #include "coordd/main/process.h"
 
-/* Chooses the default cell, after the directories have been peeked at. The name stays empty if the
- * first directory cannot be read. */
+/* Takes the default's name from the setting default_cell, or else from the directories' records.
+ * With neither, the name stays empty until default_cell_admit. Call it after the directories have
+ * been peeked at. */
 int default_cell_choose(struct process *p);
-/* Checks a cell against the default, once the cell's name is known. */
+/* Makes the first cell the default if none is chosen yet. Refuses a cell named "local" unless it is
+ * the default. */
 int default_cell_admit(struct process_cell *c);
 bool default_cell_is(const struct process_cell *c);
-/* Records the default's name in the cell's directory. It waits for the disk. */
+/* Records the default's name in the cell's directory, if the process is shared or the directory has
+ * a record already. It waits for the disk. */
 void default_cell_record(struct process_cell *c);
 
 #endif

@@ -25,7 +25,7 @@ struct process_cell {
     struct process *process;     /* borrowed */
     char *dir;                   /* owned */
     bool is_found;               /* in cells_dir, and not given as --dir */
-    _Atomic enum cell_wish wish; /* the wish in force */
+    _Atomic enum cell_wish wish; /* run, stop or remove: the request that is in force */
     struct serve_config *config; /* owned */
     struct host *host;           /* owned */
     struct port_cell *place;     /* borrowed from the port */
@@ -35,21 +35,22 @@ struct process_cell {
     uint32_t self; /* the member's id at the start; 0: not known */
     bool is_loaded;
     struct seating *seating; /* owned */
-    bool is_empty;           /* a seat that counts as loaded, although its host is not */
+    bool is_empty;           /* a seat whose directory gave cell_load no member to load */
 
-    /* The fields of process_each. The thread of a cell with a fault may still write them. */
+    /* process_each and its tasks use these fields. The thread of a cell with a fault may still
+     * write them. */
     void (*task)(struct process_cell *cell);
     atomic_bool is_done;
     struct store_identity peeked;
     int status;
     bool is_peeked, has_served;
     bool is_closed;                 /* no thread uses the host, so it can be freed */
-    char recorded[CELL_FILE_BYTES]; /* the default cell's name, as the directory records it */
+    char recorded[CELL_FILE_BYTES]; /* the default cell's name, as read from the directory */
 
     struct supervisor supervisor;
     enum cell_wish next_wish;
     struct serve_config *next_config; /* owned; for cell_renew */
-    bool had_member;                  /* the directory held a member at the last look */
+    bool had_member;                  /* the last look found a member, and the wish CELL_RUN */
 };
 
 struct process {
@@ -73,7 +74,7 @@ struct process {
     struct cell_path found;
     bool is_full; /* the last directory that was found got no place */
     atomic_bool is_ending;
-    int ending_fd; /* becomes readable once is_ending is set */
+    int ending_fd; /* becomes readable once is_ending is set; -1 unless process_is_shared */
 };
 
 static inline bool process_is_shared(const struct process *p)

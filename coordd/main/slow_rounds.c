@@ -5,8 +5,8 @@
 #include "coordd/os/log.h"
 #include "libcoord/base/units.h"
 
-/* Reading the CPU clock is a system call. So short rounds share a reading, and a round's CPU time
- * is too high by at most this. */
+/* Reading the CPU clock is a system call, so readings are at least this far apart. The CPU time of
+ * a round includes all that the thread has used since the previous reading. */
 enum { SAMPLE_MS = 1 };
 
 void slow_rounds_count(struct slow_rounds *s, int64_t began_ns, int64_t now_ns)

@@ -1,8 +1,8 @@
 /* slow_rounds.h - logs rounds of the network thread that take long.
  *
- * The leader renews its lease between two rounds. The log gets the longest round of each
- * SLOW_ROUNDS_EVERY_MS, if that reaches the limit: its elapsed time, and its CPU time. A round with
- * little CPU time has waited for a processor. */
+ * The leader renews its lease between two rounds. If a round reaches the limit, a log line gives
+ * the longest elapsed time and CPU time since the previous line. Lines are at least
+ * SLOW_ROUNDS_EVERY_MS apart. A round with little CPU time has waited for a processor. */
 #ifndef COORD_MAIN_SLOW_ROUNDS_H
 #define COORD_MAIN_SLOW_ROUNDS_H
 

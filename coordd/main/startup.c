@@ -2,11 +2,11 @@
  *
  *   peek -> load -> TLS -> the port -> open
  *
- * The port is opened last. A server that cannot serve yet should refuse clients rather than keep
- * them waiting, and a client that connects finds nothing half done.
+ * The port is opened after the loading, because a server that cannot serve yet should refuse
+ * clients rather than keep them waiting.
  *
- * A mistake in the settings stops the start. A fault in the data or the disk of one of several
- * cells ends only that cell, as it does later. */
+ * A mistake in the settings stops the start, unless it concerns a cell that was found in cells_dir.
+ * A fault in the data or the disk of one of several cells ends only that cell, as it does later. */
 #define _GNU_SOURCE
 #include <poll.h>
 #include <stdio.h>
@@ -113,8 +113,8 @@ static void read_files(void *cell)
     (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
 }
 
-/* Reads the directory's small files and its identity, before anything is written. If it cannot be
- * read, loading it will show the reason. */
+/* Reads the directory's small files and, in a shared process, its identity, before anything is
+ * written. If it cannot be read, loading it will show the reason. */
 static void peek(struct process_cell *c)
 {
     c->is_closed = false;
@@ -235,8 +235,8 @@ static int start_tls(struct process *p, const struct process_cell *first)
                : fail("thread", COORDD_EXIT_OTHER, "cannot create a thread");
 }
 
-/* Returns the principal's highest connection quota among the cells. The listener does not know a
- * connection's cell, and one cell must not limit the clients of another. */
+/* Returns the principal's highest connection quota among the running cells. The listener does not
+ * know a connection's cell, and one cell must not limit the clients of another. */
 static uint64_t connection_quota(void *context, const char *principal)
 {
     struct process *p = context;
@@ -269,9 +269,9 @@ static void take_warning(void *context, const char *text)
     LOG_WARNING("connections", log_text("text", text));
 }
 
-/* Warns of a name that resolves only to loopback or to absent addresses. Debian maps a machine's
- * own name to 127.0.1.1. Listening on all interfaces instead would expose the server on networks
- * that the operator did not choose. */
+/* Warns if a name resolves only to loopback, or if no interface has one of its addresses. Debian
+ * maps a machine's own name to 127.0.1.1. Listening on all interfaces instead would expose the
+ * server on networks that the operator did not choose. */
 static void warn_about_addresses(const char *listen, const struct rpc_addresses *addresses)
 {
     if (addresses->loopback_only)

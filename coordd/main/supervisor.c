@@ -168,8 +168,8 @@ static void join(struct supervisor *k)
     k->has_ended = false;
 }
 
-/* Returns whether the directory has a supervisor. The finder may read these fields, because only
- * its own errands change them. */
+/* Returns whether the directory has a supervisor. The finder may read each cell's `dir`, because
+ * only its own errands change that. */
 static bool is_kept(const struct process *p, const char *dir)
 {
     for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++)

@@ -1,9 +1,10 @@
 /* supervisor.h - starts and stops the cells of a running process, as their directories ask
  * (admin/cell_files.h), and finds new directories in cells_dir.
  *
- * Each directory has a thread, its supervisor, so that a hung disk holds up only its own cell. A
- * supervisor does the work on the disk. It hands each change of the process to the network thread,
- * and waits for it. These functions are for the network thread. */
+ * With several --dir or a cells_dir, each directory has a thread, its supervisor, so that a hung
+ * disk holds up only its own cell. A supervisor does the work on the disk. It hands each change of
+ * the process to the network thread, and waits for it. These functions are for the network
+ * thread. */
 #ifndef COORD_MAIN_SUPERVISOR_H
 #define COORD_MAIN_SUPERVISOR_H
 

@@ -1,4 +1,5 @@
-/* catalog.h - the names, labels and descriptions of all metrics.
+/* catalog.h - the names, labels and descriptions of coordd's metrics. daemon/usage.c has those of
+ * the process's CPU time, memory and descriptors.
  *
  * A label's value is a cell's name, a member's id, a client's principal or a constant. A new metric
  * also needs a row in docs/operate/metrics.md, and a use in tools/monitoring. */

@@ -94,8 +94,8 @@ void metrics_look(struct metrics *m, const struct metrics_source *source)
 
 /* ---- the connections' threads ---- */
 
-/* Returns a copy of a fresh sample, which the caller frees, or NULL. It polls, because waking this
- * thread could block the network thread. */
+/* Returns a copy of a fresh sample, which the caller frees, or NULL. While the server starts, the
+ * sample has no cells. It polls, because waking this thread could block the network thread. */
 static struct sample *wait_for_sample(struct metrics *m)
 {
     uint64_t number = ++m->asked;
@@ -118,9 +118,9 @@ static const char *objection(const struct cell_sample *cell, bool of_readiness)
     const struct host_counters *c = &cell->host;
     if (c->fault != 0)
         return host_fault_text(c->fault);
-    if (of_readiness && cell->has_expired) /* old links work, but nobody can connect */
+    if (of_readiness && cell->has_expired) /* old links work, but new TLS connections fail */
         return "the server's certificate has expired";
-    if (of_readiness && c->awaits_vote) /* the next reboot could take the majority */
+    if (of_readiness && c->awaits_vote) /* restarting another member could lose the majority */
         return "it does not vote yet";
     if (!of_readiness)
         return NULL;

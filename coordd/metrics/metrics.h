@@ -21,7 +21,7 @@ struct metrics_source {
     uint32_t cells_count;
     struct {
         const struct host *host;
-        const char *name; /* "" if the directory cannot be read */
+        const char *name; /* "" if the name is not known */
     } cells[PORT_CELLS_MAX];
 };
 

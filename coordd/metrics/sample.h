@@ -20,7 +20,7 @@ struct sample {
     uint64_t connections, connections_max;
     int64_t certificate_start_s, certificate_end_s; /* Unix time; 0: no TLS */
     struct histogram rounds, cpu_waits;
-    uint32_t cells_count; /* 0 while the server starts */
+    uint32_t cells_count; /* 0 while the server starts, or if all cells were removed */
     struct cell_sample cells[];
 };
 

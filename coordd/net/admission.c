@@ -54,7 +54,8 @@ enum zone admission_zone(int fd)
 
 /* Returns whether a new connection seems to come from a member. gRPC sends no headers before the
  * server has answered, so a member is recognised by a value in its SETTINGS frame. This only grants
- * a descriptor; the greeting is checked as usual. */
+ * the descriptors and connections that are reserved for members; the greeting is checked as
+ * usual. */
 static bool looks_like_member(int fd)
 {
     static const uint8_t mark[SETTING_BYTES] = {

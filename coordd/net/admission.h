@@ -16,8 +16,8 @@ enum {
     /* The file descriptors that are kept from clients, because members, files and tools need some.
      * With a low limit, a quarter of the limit is kept instead. */
     ADMISSION_KEPT_FILES = 256,
-    /* Each cell's members may have this many connections beyond `connections_max`. Further ones
-     * count as clients. */
+    /* For each cell that the process may have, members get this many connections beyond
+     * `connections_max`, in one common pool. Further ones count as clients. */
     ADMISSION_RESERVED_MAX = 64,
 };
 
@@ -25,11 +25,11 @@ struct admission {
     struct tls *tls; /* borrowed; NULL: off */
     uint32_t self;
     bool local_users;
-    uint32_t further_cells;   /* the cells besides the first; each has its own members */
+    uint32_t further_cells;   /* how many cells the process may have besides the first */
     uint32_t connections_max; /* 0: no limit */
     uint64_t (*quota)(void *context, const char *principal); /* on connections; may be NULL */
     void *quota_context;
-    struct connection_counts *counts; /* borrowed; NULL: nothing is counted or limited */
+    struct connection_counts *counts; /* borrowed; NULL: connections are not counted */
 };
 
 /* The connections that may use a descriptor: all, only those of members, or none. */

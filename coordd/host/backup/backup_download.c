@@ -31,7 +31,7 @@ struct backup_download {
     bool started; /* the thread was started */
 
     /* Only the backup thread uses these fields. */
-    int fd; /* -1: `why` says why there is no file */
+    int fd; /* the backup file, or -1; `why` explains a failure to make it */
     struct backup_info info;
     char why[BACKUP_WHY_BYTES];
 
@@ -214,8 +214,9 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
     blob_unref(answer);
 }
 
-/* Refuses a request, and returns true, unless the principal administers "/". A backup holds every
- * node and every session's secret, so the right is checked for each piece. */
+/* Refuses a request, and returns true, if the state has access lists and the principal does not
+ * administer "/". A backup holds every node and every session's secret, so the right is checked for
+ * each piece. */
 static bool denies(const struct backup_download *d, uint64_t stream, const char *principal)
 {
     const struct state *state = engine_state(d->feed.host->driver->engine);

@@ -9,7 +9,8 @@
 
 struct backup_download;
 
-/* Creates the download handler, and deletes any partial backup that a killed server has left. */
+/* Creates the download handler, and deletes a backup.partial that a killed server has left in the
+ * data directory. */
 struct backup_download *backup_download_new(struct backup_host *host);
 void backup_download_free(struct backup_download *d);
 struct backup_feed *backup_download_feed(struct backup_download *d);

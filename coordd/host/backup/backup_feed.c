@@ -108,8 +108,9 @@ static void read_checkpoint(const struct backup_feed *f, uint64_t bytes_max)
     saver_read(f->host->driver->saver, &e);
 }
 
-/* Resolves minimum.current to the leader's chosen slot. A follower waits for fresh news from the
- * leader, because its own chosen slot does not show that it lags, or that it was just cut off. */
+/* Resolves minimum.current to the leader's chosen slot. A Paxos follower waits for fresh news from
+ * the leader, because its own chosen slot does not show that it lags, or that it was just cut
+ * off. */
 static void fix_current_slot(struct backup_feed *f, const struct replica_view *view)
 {
     if (f->minimum.current && (view->serving || view->leader_heard_ns > f->since_ns)) {

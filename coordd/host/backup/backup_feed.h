@@ -1,11 +1,12 @@
 /* backup_feed.h - hands a snapshot of the state to a backup thread, one chunk at a time.
  *
  * The backup thread asks and blocks. The network thread waits for the wanted writes, has the
- * replica make a checkpoint, and has the checkpoint thread read it, as for a transfer to a peer.
- * At most one chunk is under way, and the network thread touches no file.
+ * replica make a checkpoint, and has the checkpoint thread read it, as for a transfer to a peer. At
+ * most one chunk is under way, and the network thread touches no file.
  *
- * The open reader keeps state.db's WAL from being reset. The network thread therefore closes it,
- * and the backup fails, if the backup thread stalls or the WAL outgrows its bound. */
+ * The open reader keeps state.db's WAL from being reset. Once a later checkpoint exists, the
+ * network thread therefore closes the reader, and the backup fails, if the backup thread stalls or
+ * the WAL outgrows its bound. */
 #ifndef COORD_HOST_BACKUP_FEED_H
 #define COORD_HOST_BACKUP_FEED_H
 
@@ -16,7 +17,7 @@
 
 /* The server that is backed up; all borrowed. */
 struct backup_host {
-    struct driver *driver; /* for the network thread */
+    struct driver *driver; /* for the network thread; other threads use only its port */
     const struct store_identity *identity;
     struct reserve *reserve; /* may be NULL */
     const char *dir;         /* the data directory */
@@ -60,8 +61,8 @@ struct backup_feed {
     uint64_t fed_bytes;
     const char *error; /* constant */
     bool cancelled;
-    /* The backup thread owns these fields during FEED_HAS_CHUNK. */
-    struct backup_info info; /* without revision and records_count */
+    /* During FEED_HAS_CHUNK the backup thread uses these fields without the mutex. */
+    struct backup_info info; /* the backup thread fills in revision and records_count */
     struct buffer chunk, about;
     bool last;
 };

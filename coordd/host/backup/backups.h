@@ -1,5 +1,6 @@
 /* backups.h - connects downloads and scheduled backups to a running server. Each has its own
- * thread, so a backup folder that hangs does not block a download. For the network thread. */
+ * thread, so a backup folder that hangs does not block a download. backups_new and backups_round
+ * are for the network thread. */
 #ifndef COORD_HOST_BACKUPS_H
 #define COORD_HOST_BACKUPS_H
 
