@@ -6,7 +6,8 @@
 #include "coordd/net/tls_socket.h"
 #include "libcoord/base/list.h"
 
-enum { HANDSHAKE_THREADS_MAX = 4 }; /* half the cores are used, at least one */
+/* There is one thread for every two cores, but at least one and at most this many. */
+enum { HANDSHAKE_THREADS_MAX = 4 };
 
 struct handshake {
     struct list place;

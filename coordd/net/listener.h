@@ -1,5 +1,4 @@
-/* listener.h - takes new connections, and passes on those that are admitted. Only coordd/rpc
- * includes it. */
+/* listener.h - takes new connections, and passes on those that are admitted. */
 #ifndef COORD_NET_LISTENER_H
 #define COORD_NET_LISTENER_H
 
@@ -8,16 +7,16 @@
 #include "coordd/net/net.h"
 
 enum {
-    /* The most connections that are not admitted yet. At this limit the oldest is dropped, but
-     * first one from an origin that has more than LISTENER_SHARE. An origin is an IPv4 address or a
-     * /64 of IPv6. */
+    /* The most connections that are not admitted yet. At this limit the listener drops the one
+     * whose deadline is next, and prefers one from an origin that has more than LISTENER_SHARE. It
+     * drops none that the handshake threads have. An origin is an IPv4 address or a /64 of IPv6. */
     LISTENER_SILENT_MAX = 1024,
     LISTENER_SHARE = 64,
     LISTENER_SILENT_MS = 5000,
-    /* The most handshakes that wait for a thread. At this limit new connections stay in the listen
-     * queue. */
+    /* The most handshakes that are submitted to the threads at a time. At this limit new
+     * connections stay in the listen queue. */
     LISTENER_HANDSHAKES_MAX = 512,
-    /* No connection is accepted for this long after the system has run out of descriptors. */
+    /* Accepting pauses for this long after accept has failed for lack of descriptors or memory. */
     LISTENER_PAUSE_MS = 100,
     LISTENER_QUIET_MS = 60000, /* between two reports of such a shortage */
 };

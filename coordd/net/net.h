@@ -1,7 +1,6 @@
 /* net.h - the connections of a process: admission, TLS and name lookups.
  *
- * This folder knows no cell and no call. It hands admitted sockets to coordd/rpc. This header holds
- * what its files share with that folder. */
+ * This folder hands admitted sockets to coordd/rpc. This header holds definitions that both use. */
 #ifndef COORD_NET_NET_H
 #define COORD_NET_NET_H
 

@@ -27,7 +27,7 @@ struct lookup {
 
 struct resolver {
     struct address name;
-    struct lookup *lookup; /* shared with its thread; NULL if none is running */
+    struct lookup *lookup; /* shared with its thread until it is collected; or NULL */
     int64_t lookup_at_ns;
     struct addresses known;
     struct address current, confirmed; /* port 0: none */

@@ -20,8 +20,8 @@ struct resolver *resolver_new(const struct address *address);
 /* Does not wait for a running lookup. Accepts NULL. */
 void resolver_free(struct resolver *r);
 
-/* Collects a finished lookup, and starts another if one is due. Returns the error text if the
- * collected lookup failed, otherwise NULL. */
+/* Collects a finished lookup, and starts another if one is due. Returns an error text if the
+ * collected lookup failed or the new one could not start, otherwise NULL. */
 const char *resolver_refresh(struct resolver *r, int64_t now_ns);
 /* Returns the address for the next attempt, or NULL if none is known yet. Successive calls cycle
  * through all known addresses. The result is borrowed until the next call. */
@@ -31,7 +31,8 @@ const struct address *resolver_next(struct resolver *r);
 bool resolver_is_preferred(const struct resolver *r);
 /* Records that the member answered at the address from resolver_next, which is then tried first. */
 void resolver_confirm(struct resolver *r);
-/* Returns what the n-th resolver_next after a resolver_confirm would, but changes nothing. */
+/* Returns address number `n` in the cycle of resolver_next, or NULL if none is known. Number 0 is
+ * the confirmed address, if there is one. This changes nothing. */
 const struct address *resolver_pick(const struct resolver *r, uint32_t n);
 
 #endif

@@ -17,11 +17,11 @@ struct tls {
     uint32_t self;
     bool required, byzantine;
     uint64_t version;               /* the files' version when they were last read */
-    _Atomic uint64_t lists_version; /* at the last check of the connections */
+    _Atomic uint64_t lists_version; /* of `lists`, when the connections were last checked */
     /* Why the certificate files and the lists, as last read, are not in use; "" if they are. */
     char context_why[TLS_WHY_BYTES], lists_why[TLS_WHY_BYTES];
     STACK_OF(X509) * chain;        /* owned: this member's certificate and its CAs */
-    STACK_OF(X509) * cas;          /* owned: those of ca.pem and of `chain` */
+    STACK_OF(X509) * cas;          /* owned: the CAs of the last context that was read */
     struct tls_lists *lists;       /* owned */
     struct tls_admitted *admitted; /* owned; only a Byzantine member loads it */
     _Atomic int64_t not_after;     /* UNIX time; the earliest of `chain` */
@@ -230,7 +230,7 @@ void tls_report(struct tls *t, struct tls_report *report)
         tls_report_ca(report, sk_X509_value(t->chain, i), NULL);
     for (int i = 0; i < sk_X509_num(t->cas); i++) {
         const X509 *ca = sk_X509_value(t->cas, i);
-        /* An expired CA is only a leftover. */
+        /* An expired CA gets a warning only if it is in this member's chain, above. */
         if (tls_days_until(tls_seconds(X509_get0_notAfter(ca))) >= 0)
             tls_report_ca(report, ca, t->cas);
     }

@@ -19,7 +19,7 @@ void tls_free(struct tls *t);
 /* ---- for one thread at a time ---- */
 
 struct tls_reload {
-    bool loaded;             /* all files were put in use */
+    bool loaded;             /* the certificates or crl.pem were read, and no file is unusable */
     bool outdated;           /* crl.pem was read, and is older than a list in force */
     uint32_t cut;            /* connections whose certificates are now revoked */
     uint32_t unadmitted;     /* connections that admitted.txt no longer admits */
@@ -60,13 +60,13 @@ struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
  * claim. */
 const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
                            char principal[TLS_NAME_BYTES]);
-/* Cuts the connection if its peer has been shut out since tls_check_peer. Call this after
- * connection_add. */
+/* Cuts the connection if its peer was revoked or lost its admission after tls_check_peer. Call this
+ * after connection_add. */
 void tls_recheck_peer(struct tls *t, struct tls_socket *s);
 /* Returns whether the peer is member `id`, or any member if `id` is 0. The peer must have passed
  * tls_check_peer. */
 bool tls_peer_is_member(struct tls *t, const struct tls_socket *s, uint32_t id);
-/* Returns false if tls_members is set and lacks the id. */
+/* Returns false if tls_members is set, and has neither this id nor a name for all members. */
 bool tls_knows_member(struct tls *t, uint32_t id);
 /* Appends what tls_members says about member `id` to the text of a refusal, if that setting is
  * set. */
@@ -74,13 +74,14 @@ void tls_advise_on_member(struct tls *t, uint32_t id, char *why, size_t why_byte
 
 /* ---- the certificates of a client whose handshake was with another member ---- */
 
-/* Like tls_check_peer, but signatures and dates were checked in the handshake. */
+/* Like tls_check_peer, but it does not consult admitted.txt. The other member has checked the
+ * signatures and dates in its handshake. */
 const char *tls_check_chain(struct tls *t, const STACK_OF(X509) * chain,
                             char principal[TLS_NAME_BYTES], bool *ret_is_member);
 /* Returns whether a certificate of the chain is revoked; false for a NULL chain. */
 bool tls_is_chain_revoked(struct tls *t, const STACK_OF(X509) * chain);
-/* Returns a number that changes whenever the result of tls_is_chain_revoked may have; 0 if `t` is
- * NULL. */
+/* Returns the version of the revocation lists as of the last tls_settle, or 0 if `t` is NULL. After
+ * it has changed, tls_is_chain_revoked may give other results. */
 uint64_t tls_revocations_version(const struct tls *t);
 
 #endif

@@ -18,7 +18,7 @@
 enum {
     DIGEST_BYTES = SHA256_DIGEST_LENGTH,
     KEY_DIGITS = 2 * DIGEST_BYTES,
-    LINE_BYTES = 4096, /* with the NUL; a longer line makes the file unusable */
+    LINE_BYTES = 4096, /* a line that fills this buffer makes the file unusable */
 };
 
 struct tls_admitted {
@@ -147,8 +147,8 @@ static bool has_ca(const char *dir)
 }
 
 /* Returns whether admitted.txt is absent. A link to a missing file counts as an unusable file
- * instead. While the whole folder is gone, as during its exchange, the server keeps the rule that
- * it has. */
+ * instead. If ca.pem is missing, the folder may be in the middle of a replacement, so the file
+ * counts as absent only if it was not enforced before. */
 static bool is_absent(const struct tls_admitted *a)
 {
     struct stat about;

@@ -13,7 +13,7 @@
 
 struct tls_admitted;
 
-/* Creates the set, which admits everybody until the first reload. `dir` is borrowed. */
+/* Creates the set, which admits everybody until a reload finds the file. `dir` is borrowed. */
 struct tls_admitted *tls_admitted_new(const char *dir);
 void tls_admitted_free(struct tls_admitted *a);
 

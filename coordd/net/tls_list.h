@@ -14,7 +14,8 @@ struct tls_list {
     uint8_t digest[TLS_SERIES_BYTES];
     /* A digest of the signer's key, the issuer and the scope; or 0. */
     uint8_t series[TLS_SERIES_BYTES];
-    uint8_t rank[TLS_RANK_BYTES]; /* number, date, entries and digest, big-endian */
+    /* The list's number, date and count of entries, big-endian, and the start of `digest`. */
+    uint8_t rank[TLS_RANK_BYTES];
 };
 
 /* Initializes the list, and takes `crl` over. */

@@ -327,10 +327,11 @@ void tls_lists_report(struct tls_lists *l, const STACK_OF(X509) * cas, struct tl
         if (!is_in_force(h))
             continue;
         struct reader digest = reader_of(slice_of(h->list.digest, sizeof h->list.digest));
-        /* The list of an unknown CA may be a mistake, which its own warning names. */
+        /* The hash omits the lists of unknown CAs, which are not shared with the cell. */
         report->lists_hash += h->list.signer != NULL ? reader_u64(&digest) : 0;
         report->revoked_count += tls_list_entries(&h->list);
-        /* The cell also has the lists of CAs that are no longer used. */
+        /* The cell also keeps the lists of CAs that are no longer used. Their expiry gets no
+         * warning. */
         if (h->standing == HELD_NEWEST &&
             (h->in_file || has_cert(cas, h->list.signer) || has_cert(seen, h->list.signer)))
             tls_report_list(report, h->list.crl);

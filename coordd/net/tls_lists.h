@@ -4,11 +4,12 @@
  * list is read, because clients bring their intermediate CAs with them. Such a list is checked
  * against each chain that it names, and goes to the cell once its CA was seen.
  *
- * The lists of one CA and scope are a series. Only a list that was clearly issued later
- * (tls_list_succeeds) can readmit a certificate. Dates are otherwise ignored: an old list must not
- * lock everybody out.
+ * The lists of one CA and scope are a series. Within it, only a list that was clearly issued later
+ * (tls_list_succeeds) can readmit a certificate. An expired list stays in force, and refuses only
+ * the certificates that it names: an old list must not lock everybody out.
  *
- * Any thread may call the first group of functions; the others are for one thread at a time. */
+ * Any thread may call tls_lists_revoke and tls_lists_see_chain. The other functions are for one
+ * thread at a time. */
 #ifndef COORD_NET_TLS_LISTS_H
 #define COORD_NET_TLS_LISTS_H
 
@@ -42,7 +43,7 @@ void tls_lists_settle(struct tls_lists *l, const STACK_OF(X509) * cas);
 
 /* Returns a number that changes with the lists in force. */
 uint64_t tls_lists_version(const struct tls_lists *l);
-/* Whether crl.pem lacks a newer list that is in force. */
+/* Returns whether crl.pem has a list that is superseded, but only by lists outside the file. */
 bool tls_lists_outdate_file(const struct tls_lists *l);
 
 /* A list for the cell. A higher rank, compared as bytes, replaces a lower one of its series. */
@@ -55,7 +56,8 @@ typedef void tls_take_list(void *context, const struct tls_shared_list *list);
 /* Passes on each list in force whose CA is known. The argument is borrowed for the call. */
 void tls_lists_share(const struct tls_lists *l, tls_take_list *take, void *context);
 
-/* Adds the hash, the count, and warnings of lists and of the CAs that were seen lately. */
+/* Adds to `report` the hash of the lists in force and the number of their entries. Also adds
+ * warnings about the lists, and about the CAs that were seen in the last day. */
 void tls_lists_report(struct tls_lists *l, const STACK_OF(X509) * cas, struct tls_report *report);
 
 #endif

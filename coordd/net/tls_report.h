@@ -18,9 +18,9 @@ struct tls_report {
 /* Adds a warning, unless the report has it or is full. */
 __attribute__((format(printf, 2, 3))) void tls_report_warn(struct tls_report *r, const char *format,
                                                            ...);
-/* Warns if the CA expires soon, unless `others` has a renewed certificate of it. */
+/* Warns if the CA has expired or expires soon, unless `others` has a renewed certificate of it. */
 void tls_report_ca(struct tls_report *r, const X509 *ca, const STACK_OF(X509) * others);
-/* Warns if the list is in the last quarter of its life, and ends soon. */
+/* Warns if the list's next update is overdue, or is due soon (validity_ends_soon). */
 void tls_report_list(struct tls_report *r, const X509_CRL *list);
 
 /* Converts to UNIX time. Returns 0 for NULL. */

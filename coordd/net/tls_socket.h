@@ -35,10 +35,12 @@ const char *tls_socket_failure(const struct tls_socket *s);
  * handshake. */
 const SSL *tls_socket_ssl(const struct tls_socket *s);
 
-/* Writes the P-256 point in the peer's certificate, or zeros if its key has another form. */
+/* Writes the public key in the peer's certificate, or zeros if it does not have the length of an
+ * uncompressed P-256 point. */
 void tls_socket_peer_key(const struct tls_socket *s, uint8_t ret[TLS_KEY_BYTES]);
 
-/* Works like recvmsg. Call it until it fails with EAGAIN or reports 0 in TCP_CM_INQ. */
+/* Works like recvmsg, but the end of the connection is an error. Call it until it fails or reports
+ * 0 in TCP_CM_INQ. */
 ssize_t tls_socket_receive(struct tls_socket *s, struct msghdr *message);
 /* Works like sendmsg. The next call must begin with the bytes that were not taken. */
 ssize_t tls_socket_send(struct tls_socket *s, const struct msghdr *message);

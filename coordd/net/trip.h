@@ -15,8 +15,8 @@ bool trip_is_long(int fd);
 struct trip_progress {
     uint32_t round_trip_us;   /* the shortest so far; 0: unknown */
     uint64_t acked_bytes;     /* since the connection began */
-    uint64_t sacked_bytes;    /* after a lost packet; an estimate, like the next */
-    uint64_t in_flight_bytes; /* sent, and not among acked_bytes */
+    uint64_t sacked_bytes;    /* selectively acknowledged (SACK); an estimate */
+    uint64_t in_flight_bytes; /* sent, and not among acked_bytes; an estimate */
 };
 
 /* Reads the connection's counters from the kernel. Returns false for a UNIX socket. */

@@ -28,7 +28,8 @@ struct cpu_wait {
 void cpu_wait_init(struct cpu_wait *w, uint64_t seed, int64_t now_ns, int64_t (*used_ns)(void));
 /* Takes a sample if one is due. The network thread calls it after each round. */
 void cpu_wait_count(struct cpu_wait *w, int64_t now_ns);
-/* Returns the mean of the process's latest samples, at least 1. Any thread may call it. */
+/* Returns the mean of the latest samples without the CPU_WAIT_OUTLIERS longest, and at least 1. Any
+ * thread may call it. */
 uint64_t cpu_wait_us(void);
 
 #endif

@@ -9,7 +9,8 @@
  * `root` is the folder that has /proc and /sys, or "" for the system's own. Returns 0 if nothing is
  * known. */
 uint64_t memory_bytes(const char *root);
-/* The default limit of the state's size, in bytes. 0: not known. */
+/* Returns the bytes of memory for the state, or 0 if the memory is not known. Each cell's default
+ * limit on its state is derived from this. */
 uint64_t memory_for_state(const char *root);
 /* The default limit on connections of clients. */
 uint32_t memory_for_connections(const char *root);

@@ -5,7 +5,8 @@
 
 #include <stdint.h>
 
-/* At most seven threads use a cell's disk, and none nests more than two operations. */
+/* The most operations that one scope can have in progress, nested ones included. One more fails a
+ * CHECK. */
 enum { PENDING_IO_MAX = 16 };
 
 struct pending_io_table {

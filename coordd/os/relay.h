@@ -6,8 +6,8 @@
  * to the original target, and only that thread waits.
  *
  * This covers all writes to the descriptor, also those of libraries. A write of up to PIPE_BUF
- * bytes is atomic. At its end, also in abort(), the process waits briefly for its last output. Call
- * relay_flush() before _exit(). */
+ * bytes is atomic. relay_end() and abort() wait briefly for the last output. Call relay_flush()
+ * before the process ends in any other way. */
 #ifndef COORD_OS_RELAY_H
 #define COORD_OS_RELAY_H
 
@@ -17,7 +17,7 @@
  * the same file, their output keeps its order. Returns false, and changes nothing, if no thread or
  * descriptor is available. */
 bool relay_begin(int fd);
-/* Waits until all output has reached its target, for at most a second. */
+/* Waits until all output has reached its target, but gives up after about a second. */
 void relay_flush(void);
 /* Flushes the output, and points the descriptors at their original targets again. If the flush
  * times out, the relays stay in place. */

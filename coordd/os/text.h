@@ -8,7 +8,7 @@
  * space, and typographic quotes become ASCII quotes. */
 void text_normalise(char *text);
 
-/* Removes blanks of any kind from both ends, in place. */
+/* Cuts blanks of any kind off the end, in place. Returns a pointer past the leading blanks. */
 char *text_trim(char *text);
 
 /* Prints the text with control characters escaped, so that a user's text cannot control the

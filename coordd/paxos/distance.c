@@ -5,8 +5,9 @@
 
 enum { SURPRISE_MS = 5 };
 
-/* If a round trip has more than doubled, asks all peers for a Hello, because other routes may have
- * grown too. Until they are timed again, a member seems nearer than it is. */
+/* If a round trip exceeds twice the earlier one plus SURPRISE_MS, this has hello_repeat ask all
+ * linked peers for a Hello, because other routes may have grown too. Until they are timed again, a
+ * member seems nearer than it is. */
 static void ask_all_if_grown(struct paxos *p, int64_t before_ns, int64_t trip_ns)
 {
     if (before_ns != 0 && trip_ns > 2 * before_ns + ms_to_ns(SURPRISE_MS))

@@ -190,9 +190,10 @@ static void start_over(struct flow *f, uint64_t held, int64_t now_ns)
     f->progress_ns = now_ns;
 }
 
-/* The follower reports a gap for every message after it. The leader goes back only once, unless the
- * follower has seen a round that was sent after the resent entries. Otherwise each duplicate would
- * cause more duplicates, until a narrow link carried nothing else. */
+/* The follower reports a gap in its answer to each message that follows the gap. The leader goes
+ * back only once, unless the follower has seen a round that was sent after the resent entries.
+ * Otherwise each duplicate would cause more duplicates, until a narrow link carried nothing
+ * else. */
 bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round)
 {
     if (f->next <= held + 1 || (f->gap_held == held && round <= f->gap_round))
@@ -208,8 +209,8 @@ void flow_on_link(struct flow *f, uint64_t held, int64_t now_ns)
     start_over(f, held, now_ns);
 }
 
-/* Entries are overdue only once the follower has answered a round that was sent after them. Until
- * then they may still be in transit, and resending them would clog a narrow link. */
+/* Entries are overdue only once the follower has answered a round that was sent after progress_ns.
+ * Until then they may still be in transit, and resending them would clog a narrow link. */
 bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns)
 {
     if (f->next == f->anchor + 1 || f->arrived_ns <= f->progress_ns ||

@@ -21,7 +21,7 @@ enum {
     FLOW_RING = 512,        /* has room for that limit and the last message, which may exceed it */
     /* The bounds of the window of bytes. The last entry may exceed the window. */
     FLOW_BYTES_MIN = 32 * 1024,
-    FLOW_BYTES_MAX = 4 * 1024 * 1024, /* PAXOS_WINDOW slots never need more */
+    FLOW_BYTES_MAX = 4 * 1024 * 1024, /* PAXOS_WINDOW batches of BATCH_BYTES_MAX */
     FLOW_RESEND_MS = 150, /* entries are sent again if they arrived this long ago, unstored */
 };
 
@@ -62,7 +62,7 @@ struct flow {
     int64_t stalest_ns;  /* the highest age of the latest answered round since `held` last rose */
     uint64_t gap_held;   /* `held` when the leader last went back to send entries again */
     uint64_t gap_round;  /* the round in which it sent the first of those entries */
-    int64_t progress_ns; /* when `held` last rose, or sending began with nothing in flight */
+    int64_t progress_ns; /* when `held` last rose, or sending began or started over */
     /* When the follower first answered a round that was sent after progress_ns. Links keep the
      * order, so the entries before that round had arrived by then. */
     int64_t arrived_ns;
@@ -70,10 +70,10 @@ struct flow {
     uint64_t read_token; /* names the pending read of `next` from the storage; 0: none */
 };
 
-/* Starts flow control for a follower that has every slot up to `held`. */
+/* Starts flow control for a follower that is assumed to have every slot up to `held`. */
 void flow_init(struct flow *f, uint64_t held, int64_t now_ns);
 
-/* Returns how many entries may be in flight. */
+/* Returns the number of entries in flight at which no further message of entries is sent. */
 uint64_t flow_window_entries(const struct flow *f);
 /* True if the limits on entries and on bytes both allow another entry. */
 bool flow_has_room(const struct flow *f);

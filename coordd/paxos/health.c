@@ -1,5 +1,5 @@
-/* health.c - who counts towards the quorum (libcoord/base/fitness.h). It is shown, and it guides
- * the choice of an heir. */
+/* health.c - the members' fitness (libcoord/base/fitness.h). The status shows it, and it guides
+ * decisions such as when a leader steps down and who succeeds it. It does not change a quorum. */
 #include "coordd/paxos/core.h"
 
 _Static_assert((int)PAXOS_MEMBERS_MAX <= FITNESS_MEMBERS_MAX, "a mesh has a bit for each place");

@@ -79,9 +79,9 @@ static void set_peer(struct paxos *p, uint32_t place, struct hello h)
         p->hellos.current_mask |= 1u << place;
 }
 
-/* This runs before up_mask changes. A guest's link is reported again when the guest becomes a
- * member. Its Hello must still count then, or the positions that follow it would be dropped
- * (HE1). */
+/* set_link calls this before it changes up_mask. A guest's link (coordd/rpc/peers.c) is reported
+ * again when the guest becomes a member. Its Hello must still count then, or the positions that
+ * follow it would be dropped (HE1). */
 void hello_on_link(struct paxos *p, uint32_t place, bool up, struct paxos_effects *out)
 {
     if (!up || (p->up_mask >> place & 1) == 0)

@@ -1,9 +1,10 @@
 /* hello.h - members tell each other their feature levels and their newest member list.
  *
- * A Hello is the first message on every link. It is sent again when its content changes, and
- * repeated while a peer's differs. Levels and list versions only rise, so each member takes the
- * highest that it hears. A member also reads the Hello of a server outside its list: either that
- * server has a newer list, or it learns from the answer that it was removed.
+ * A member sends a Hello when a link comes up. It sends it again when its content changes, and
+ * repeats it while a peer's differs. Stored levels and list versions only rise, so each member
+ * takes the highest that it hears and that its program supports. A member also reads the Hello of a
+ * server outside its list: that server may have a newer list, or may learn from the answer that it
+ * was removed.
  *
  * Invariants:
  *   HE1  a member that has stored a level ignores programs below it.
@@ -46,10 +47,10 @@ struct hello {
 
 struct hellos {
     struct hello peers[PAXOS_MEMBERS_MAX];
-    int64_t since_ns[PAXOS_MEMBERS_MAX];     /* when each link came up; for self, the start */
+    int64_t since_ns[PAXOS_MEMBERS_MAX];     /* each link's last change; for self, the start */
     int64_t report_at_ns[PAXOS_MEMBERS_MAX]; /* when an ignored peer is logged as too old */
     uint32_t ignored_mask;                   /* peers that are linked, but count as down (HE1) */
-    uint32_t current_mask;                   /* peers whose program has at least our level */
+    uint32_t current_mask;                   /* peers whose level is at least config.level */
     uint32_t hold;                           /* the highest hold that this member knows */
     uint64_t foreign_origin; /* the origin of the last list that was logged as foreign */
     int64_t repeat_at_ns;    /* when hello_repeat is due */

@@ -47,8 +47,8 @@ static bool followers_hold_all(const struct paxos *p)
     return true;
 }
 
-/* Returns the interval between heartbeats. A quiet cell doubles it, if most of the lease then
- * remains for delays. */
+/* Returns the interval between heartbeats. A quiet cell doubles it if the linked followers have all
+ * entries, the result is at most LEASE_BRIDGED_MS_MAX, and most of the lease remains for delays. */
 static uint32_t heartbeat_ms(const struct paxos *p)
 {
     uint32_t ms = p->config.heartbeat_ms;

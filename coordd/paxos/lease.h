@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 enum {
-    LEASE_FIRM_TRIPS = 4, /* the firm part is at least this many round trips to a quorum */
+    LEASE_FIRM_TRIPS = 4, /* the least firm part, in round trips to a quorum; lease_ms caps it */
     /* The longest interval between heartbeats that the firm part covers. With a longer one, the
      * lease lapses in between. Otherwise a long lease_ms would also delay the successor of a dead
      * process. */

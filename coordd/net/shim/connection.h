@@ -34,12 +34,12 @@ struct connection {
     bool has_share;        /* its principal may not take all connections or calls */
     bool is_carrier;       /* dialled for forwarded calls, and read like a client */
     const char *principal; /* copied */
-    int64_t certificate_start_s, certificate_end_s; /* Unix time; 0 without a certificate */
+    int64_t certificate_start_s, certificate_end_s; /* of a caller's certificate: Unix time, or 0 */
     struct tls_socket *socket;                      /* owned; NULL without TLS */
     struct unfinished *unfinished;                  /* owned; NULL unless it was accepted */
     struct connection_counts *counts;               /* borrowed until connections_detach; or NULL */
     const void *verifier;                           /* only compared, by connections_cut */
-    /* Set by this module. */
+    /* The caller of connection_add leaves the fields below at zero. */
     uint64_t serial;
     atomic_uint holders;
     atomic_bool was_read, was_written, closed;
@@ -62,7 +62,8 @@ void connection_release(const struct connection *c);                  /* accepts
 /* Sets `lacks_tls`. */
 void connection_mark_plain(const struct connection *c);
 void connection_time_reads(const struct connection *c);
-/* Returns the counter that the turns of this connection share. Only the network thread uses it. */
+/* Returns the counter that this connection's streams share for their turns (coordd/rpc/turns). Only
+ * the network thread uses it. */
 uint64_t *connection_counted_bytes(const struct connection *c);
 
 void connections_count_forwarded(struct connection_counts *counts, const char *principal, int by);

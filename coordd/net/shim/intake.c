@@ -16,7 +16,7 @@
 static _Thread_local struct intake *current; /* borrowed */
 static atomic_int grpc_set = -1;             /* the set that gRPC polls for `current` */
 static int members_set = -1;                 /* lives as long as the process */
-/* How gRPC registered each client's socket; zero for all other descriptors. */
+/* How gRPC registered each client's socket. client_events is zero for all other descriptors. */
 static _Atomic uint32_t client_events[CONNECTION_DESCRIPTORS_MAX];
 static _Atomic uint64_t client_data[CONNECTION_DESCRIPTORS_MAX];
 
@@ -52,7 +52,7 @@ void intake_leave(void)
 static bool registration_of(int fd, struct epoll_event *ret)
 {
     if (fd >= CONNECTION_DESCRIPTORS_MAX)
-        return false; /* a handshake may have any number */
+        return false;
     ret->events = client_events[fd];
     ret->data.u64 = client_data[fd];
     return ret->events != 0;
@@ -104,7 +104,7 @@ INTERPOSED int epoll_ctl(int set, int operation, int fd, struct epoll_event *eve
         client_events[fd] = event->events;
     } else {
         intake_forget(fd);
-        /* If this fails, it is read in its turn. */
+        /* If this fails, the socket is still read through gRPC's own set. */
         (void)control(members_set, operation, fd, event);
         if (operation == EPOLL_CTL_ADD)
             take_dialled(fd);

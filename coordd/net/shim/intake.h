@@ -5,8 +5,8 @@
  * and epoll_wait for the whole program, and puts members' sockets into a second set as well.
  * Clients' input waits in the kernel meanwhile, in the order of its arrival.
  *
- * It acts only on a thread between intake_enter and intake_leave. A version of gRPC that reads
- * sockets in threads of its own is not affected, and does not need it. */
+ * It changes a thread's polls and reads only between intake_enter and intake_leave. A version of
+ * gRPC that reads sockets in threads of its own is not affected, and does not need it. */
 #ifndef COORD_NET_INTAKE_H
 #define COORD_NET_INTAKE_H
 
@@ -14,14 +14,14 @@
 #include <stdint.h>
 
 enum {
-    INTAKE_SOCKETS_MAX = 16, /* per poll; the others follow after the members were checked */
+    INTAKE_SOCKETS_MAX = 16, /* per poll of gRPC's set; members are checked before the rest */
     INTAKE_SLICE_MS = 5,     /* from the poll; a client with more to read then queues again */
 };
 
 /* The state of one polling thread. */
 struct intake {
     bool members_only; /* set by the caller: a poll reports no client, and does not wait */
-    bool more;         /* the last poll of clients left input unread */
+    bool more;         /* the last poll of clients may have left input unread */
     int64_t polled_ns; /* when the last poll returned */
     uint32_t reads;    /* reads of clients' sockets since then */
 };
@@ -30,7 +30,7 @@ struct intake {
 void intake_enter(struct intake *intake);
 void intake_leave(void);
 
-/* Gives priority to the accepted connection `fd`, which carries a link. Dialled connections need no
+/* Gives priority to the accepted connection `fd`, which carries a link. A dialled link needs no
  * such call. */
 void intake_prefer(int fd);
 

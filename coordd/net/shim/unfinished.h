@@ -19,12 +19,13 @@ enum {
     UNFINISHED_HEADERS_BYTES_MAX = 1024 * 1024,
     /* All messages. A gRPC client may interleave 1,024 writes of the largest content. */
     UNFINISHED_BYTES_MAX = 272 * 1024 * 1024,
-    /* All large messages. A forwarder has up to FORWARD_BYTES_MAX of them under way. */
+    /* All large messages. A forwarder has about FORWARD_BYTES_MAX under way at most. */
     UNFINISHED_LARGE_BYTES_MAX = 96 * 1024 * 1024,
 
     /* A message above this size is large. The largest transaction is smaller. */
     UNFINISHED_LARGE_BYTES = 2560 * 1024,
-    /* Each stream and each DATA frame adds this many bytes, because tiny ones take memory too. */
+    /* An open stream, and a DATA frame with part of a message, each count this many further bytes,
+     * because tiny ones take memory too. */
     UNFINISHED_OVERHEAD_BYTES = 64,
 };
 
