@@ -58,7 +58,8 @@ void reconfigure_adopt(struct paxos *p, const struct cell_config *list, struct p
     }
     if (p->role != PAXOS_FOLLOWER &&
         (list->configuration > m->applied.configuration || !membership_votes(m, m->self))) {
-        become_follower(p, out); /* a leader must not fetch */
+        /* This member has lost its vote, or must fetch entries, which only a follower does. */
+        become_follower(p, out);
         election_back_off(p);
     }
     out->members_changed = true;

@@ -129,9 +129,8 @@ static void check_self(struct paxos *p, const struct rollback_table *table,
     }
 }
 
-/* True if every quorum that this member was part of includes a peer that has been heard. A peer
- * that is itself a copy may have forgotten the same votes, so it counts only when all members have
- * been heard. */
+/* True if all other voters have been heard, or if every quorum includes a peer that has been heard
+ * and is not a copy. A copy may have forgotten the same votes as this member. */
 static bool heard_enough(const struct paxos *p)
 {
     const struct membership *m = &p->membership;
@@ -173,7 +172,7 @@ void rollback_start(struct paxos *p, struct paxos_effects *out)
     if (r->table.verdict == ROLLBACK_OUTDATED)
         halt(p, out);
     else
-        check_self(p, &r->table, out); /* only log.db may be an old copy */
+        check_self(p, &r->table, out); /* log.db may be older than the table */
     if (r->table.verdict == ROLLBACK_UNCONFIRMED)
         paxos_effects_note(out, PAXOS_NOTE_COPY, p->config.self);
 }
@@ -327,9 +326,9 @@ void rollback_on_chosen(struct paxos *p, struct paxos_effects *out)
     r->chosen_ns = p->now_ns;
 }
 
-/* A follower sends a member that member's raised row only when it has lost its leader. That is
- * early enough, because its Prepare or Promise waits for the disk, and so leaves in a later
- * step. */
+/* Confirms a copy, and sends the tables that are due. The members in `untold_mask` wait while this
+ * member follows a leader. That is early enough, because its Prepare or Promise waits for the disk,
+ * and so leaves in a later step. */
 void rollback_tick(struct paxos *p, struct paxos_effects *out)
 {
     uint32_t untold = p->rollback.untold_mask & p->up_mask;

@@ -4,7 +4,7 @@
  * forgotten votes. Each member therefore keeps a table with the latest position that it has heard
  * of each member. It sends the table when a link comes up, and the leader broadcasts changes. A
  * member that finds its log older than its own row halts, before it has read anything else from
- * that link.
+ * that link. It only warns if it has passed the barrier of a later ballot.
  *
  * Each member checks its own row, and no peer judges it. A late message can understate a
  * position, but the member's own log cannot.
@@ -21,14 +21,14 @@
 #include "coordd/paxos/membership.h"
 
 enum {
-    /* The leader broadcasts a change after this delay, so that the client's answer leaves first. */
+    /* A delayed broadcast waits at least this long, so that the client's answer leaves first. */
     ROLLBACK_SHARE_DELAY_MS = 2,
     /* The least time between two delayed broadcasts. */
     ROLLBACK_SHARE_EVERY_MS = 50,
     /* After this long without a write, the next write's positions are broadcast without delay. */
     ROLLBACK_PAUSE_MS = 20,
-    /* A copy must keep its links this long before it votes. A running original would redial and
-     * take them back in that time. */
+    /* The least time for which an unconfirmed copy must keep enough links before it votes. A
+     * running original would redial and take them back in that time. */
     ROLLBACK_CONFIRM_MS = 1000,
     /* A copy waits about this long for the others to elect a leader, or for its spares. */
     ROLLBACK_ELECTION_MS = 10000,
@@ -49,7 +49,7 @@ enum rollback_verdict {
 };
 
 /* A table is little-endian: verdict (1), then for each place incarnation (8), ballot (8), slot (8).
- * A level hold (4; hello.h) follows the rows, because log.db has no room for it at level 1. */
+ * A non-zero level hold (4; hello.h) follows, because log.db has no room for it at level 1. */
 struct rollback_table {
     enum rollback_verdict verdict; /* the verdict on the member that owns the table */
     uint64_t incarnations[PAXOS_MEMBERS_MAX];

@@ -29,13 +29,13 @@ enum { STALL_STAY_MS = 60 * 1000 }; /* ST3 */
 struct stall_peer {
     /* Since when the follower has had entries in flight, and stored none; NEVER_NS: it has none. */
     int64_t owed_ns;
-    int64_t stored_ns; /* when the follower last stored entries of this leader */
+    int64_t stored_ns; /* when the follower's last timed write ended */
     bool was_slow;     /* that write took longer than a lease plus the round trip */
 };
 
 struct stall {
     int64_t chosen_ns;  /* when something was last chosen, or nothing was outstanding */
-    int64_t excused_ns; /* when the leader last waited for disks that every quorum needs */
+    int64_t excused_ns; /* when the leader last tolerated a stall (ST1, ST3) */
     int64_t hung_ns;    /* when every quorum last had a member that reported a hung disk */
 };
 
@@ -43,9 +43,10 @@ struct paxos;
 
 /* Restarts the stall timer, because a slot was chosen or none is outstanding. */
 void stall_on_progress(struct paxos *p);
-/* Starts to time the follower at `place`, which was sent entries, unless it is being timed. */
+/* Starts to time the follower at `place`, which was sent entries, unless it is being timed or
+ * already holds them. */
 void stall_on_sent(struct paxos *p, uint32_t place);
-/* Stops timing the follower, because its entries were lost or refused. */
+/* Stops timing the follower, because its entries were refused or may be lost. */
 void stall_on_lost(struct paxos *p, uint32_t place);
 /* Records that the follower has stored further entries. Call it after flow_on_held. */
 void stall_on_held(struct paxos *p, uint32_t place);
@@ -56,7 +57,8 @@ int64_t stall_length_ns(const struct paxos *p);
 /* True if the follower has stored none of its entries in flight for more than a lease plus the
  * round trip, or reports a hung or full disk. */
 bool stall_is_stuck(const struct paxos *p, uint32_t place);
-/* True if the follower is stuck, or its last write was slow and recent (STALL_SLOW_MS). */
+/* True if the follower is stuck, or its last write was slow and recent (STALL_SLOW_MS or
+ * STALL_LAGGING_MS). */
 bool stall_is_slow(const struct paxos *p, uint32_t place);
 
 #endif

@@ -60,8 +60,8 @@ struct wall_range paxos_walls(const struct paxos *p, int64_t now_ns, int64_t wal
 
     for (uint32_t i = 0; i < p->membership.places; i++) {
         const struct wall_report *report = &p->walls.reports[i];
-        /* The sender has also extrapolated its time, for up to PAXOS_WALL_EVERY_MS since it read
-         * its wall clock. */
+        /* The sender has also extrapolated its time since it read its wall clock, normally for at
+         * most PAXOS_WALL_EVERY_MS. */
         int64_t age_ms = (now_ns - report->heard_ns) / NS_PER_MS + PAXOS_WALL_EVERY_MS;
         int64_t drift_ms = age_ms * rate_ppm / (MILLION - rate_ppm);
 

@@ -14,7 +14,7 @@
 #include "coordd/paxos/membership.h"
 
 enum {
-    WALLS_STEP_MS = 100,                /* a larger step of the wall clock is reported at once */
+    WALLS_STEP_MS = 100,                /* a larger step of the wall clock causes a Hello */
     WALLS_ASK_MS = 10 * 1000,           /* the age at which a report is renewed */
     WALLS_ASK_OFTEN_MS = 750,           /* that age while a lock is kept */
     WALLS_RECENT_MS = 2 * WALLS_ASK_MS, /* older reports count only if no majority has newer ones */
@@ -40,8 +40,8 @@ struct walls {
 
 struct paxos;
 
-/* Records the Unix time in a Hello from `place`, unless `wall_ms` is 0. `is_first` says that this
- * is the first Hello on its link. */
+/* Records the Unix time in a Hello from `place`, unless `wall_ms` is 0 or above WALLS_MS_MAX.
+ * `is_first` says that this is the first Hello on its link. */
 void walls_on_report(struct paxos *p, uint32_t place, uint64_t wall_ms, bool is_first);
 
 #endif

@@ -6,11 +6,11 @@
 
 enum {
     PLAN_EVERY_MS = 20,
-    /* The longest pause of writes for a change of voters, which is then postponed. */
+    /* How long a change of voters waits for a majority of the new voters to catch up. */
     CATCH_UP_LEASES = 2,
     ANSWER_LEASES = 2, /* the shortest silence that leads to an automatic swap */
     TRIAL_MS = 2000,   /* the time that the remaining voters get to store an entry before a raise */
-    SETTLE_MS = 1000,  /* the longest that a new leader waits to hear from its peers */
+    SETTLE_MS = 1000,  /* the longest that a new leader's Admin requests wait for its peers */
     PREFER_STEADY_MS = 1000,     /* a preferred leader must have been healthy for this long */
     PREFER_EVERY_MS = 60 * 1000, /* the least time between two hand-overs by priority */
 };
@@ -110,9 +110,9 @@ static void store_level(struct replica *r)
     tell_paxos(r, PAXOS_EVENT_RAISE);
 }
 
-/* Raises the level, and returns true if it refuses the request instead. The excused members cannot
- * vote until they are upgraded. A member with a full or stalled disk still answers, so the
- * remaining voters first have to store an entry. */
+/* Raises the stored level when it can. Returns true if it has refused the request, and false if the
+ * request still waits. The excused members cannot vote until they are upgraded. A member with a
+ * full or stalled disk still answers, so the remaining voters first have to store an entry. */
 static bool try_raise(struct replica *r, const struct member_survey *s)
 {
     struct member_admin *a = &r->admin;

@@ -43,7 +43,7 @@ struct member_admin {
 };
 
 /* Makes member_admin_tick due, and carries out a LevelHold request. Any member calls it when its
- * service has received an Admin request. */
+ * service has accepted an Admin request. */
 void member_admin_asked(struct replica *r);
 /* Postpones the next hand-over by priority if the leader has changed, and the old or the new one
  * has a priority. Any member calls it; either id may be 0. */

@@ -179,7 +179,9 @@ static enum member_plan plan_swap(const struct member_survey *s, struct member_e
 
 /* ---- added seats ---- */
 
-/* Returns the mask of the spares to promote so that only listed seats vote, or 0. */
+/* Returns the mask of the spares in listed seats that are to be promoted. It is 0 while a voter has
+ * no listed seat, or a promotion, demotion or removal is pending. Without `regrow`, the number of
+ * seats must also be odd, and each seat needs a voter or a spare. */
 static uint32_t added_seats(const struct member_survey *s)
 {
     uint32_t voters = cell_mask(s->list, MEMBER_VOTER), seated = 0;

@@ -270,7 +270,7 @@ static enum err join(const struct member_survey *s, const Coord__V1__MemberJoin 
         return member_conclude(edit, ERR_INVALID, "incarnation: must not be 0");
     if (member_check_program(s, q->level, edit) != ERR_OK)
         return ERR_UNSUPPORTED;
-    /* A repeated join may correct the address of a learner that nobody reaches. */
+    /* A repeated join may correct the address of a learner that does not answer the leader. */
     if (m->role != MEMBER_INVITED &&
         (m->moved || is_alive(s, m->id) || strcmp(m->address, q->address) == 0))
         return ERR_OK;
@@ -312,7 +312,7 @@ static enum err check_future_voters(const struct member_survey *s, bool even,
 }
 
 /* Records the pending change of one member, and adds its place to *marked. It does neither if the
- * change is already in force. */
+ * change is already in force. The removal of a member without a vote takes effect at once. */
 static enum err mark(struct member_edit *edit, uint32_t id, enum member_pending pending,
                      uint32_t *marked)
 {
@@ -442,7 +442,7 @@ enum err member_request(const struct member_survey *s, const Coord__V1__Admin *r
 {
     member_edit_init(edit, s->list);
     if (request->op_case == COORD__V1__ADMIN__OP_JOIN)
-        return join(s, request->join, edit); /* below the level, no token is valid */
+        return join(s, request->join, edit); /* no level check: lower levels have no invitations */
     if (request->op_case == COORD__V1__ADMIN__OP_REJOIN)
         return member_rejoin(s, request->rejoin, edit);
     if (s->list->memory && request->op_case != COORD__V1__ADMIN__OP_SET)

@@ -103,9 +103,9 @@ static enum err check_room(const struct cell_config *list, struct member_edit *e
     return member_check_configurations(edit);
 }
 
-/* Adds the member that asks for a seat. It becomes the successor of the seat's voter. If the seat's
- * member has no vote, the newcomer takes its place in the list. If the seat has no member, the
- * newcomer is a spare. */
+/* Adds the member that asks for a seat. If the seat's member votes or has a successor, the newcomer
+ * becomes its only successor. Otherwise the newcomer takes that member's place in the list, or is a
+ * spare if the seat has no member. */
 static struct cell_member *add_newcomer(struct cell_config *list, uint32_t seat, int holder,
                                         int successor)
 {
@@ -126,7 +126,7 @@ static struct cell_member *add_newcomer(struct cell_config *list, uint32_t seat,
     return &list->members[place];
 }
 
-/* True if the member is part of an operator's change, which a rejoin must not disturb. */
+/* True if the member is part of a change that a rejoin must not disturb. */
 static bool is_changing(const struct cell_config *list, const struct cell_member *m)
 {
     int successor = member_successor(list, m->id);
@@ -141,8 +141,8 @@ static bool is_changing(const struct cell_config *list, const struct cell_member
            (m->role == MEMBER_VOTER && m->pending != PENDING_NONE);
 }
 
-/* Validates a rejoin. The server that asks tries again after ERR_UNAVAILABLE, and exits after any
- * other error. */
+/* Validates a rejoin. The server that asks tries again after ERR_UNAVAILABLE, and gives up after
+ * this function's other errors. */
 static enum err check_rejoin(const struct member_survey *s, const Coord__V1__MemberRejoin *q,
                              struct member_edit *edit)
 {

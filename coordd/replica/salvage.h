@@ -20,12 +20,12 @@ struct salvage {
     struct state *state;     /* owned */
     struct cell_config list; /* in force at `slot`; version 0: the founders */
     uint64_t slot;           /* the last slot that was applied or discarded */
-    uint64_t kept_slot;      /* the last applied slot, not counting doubtful barriers */
+    uint64_t kept_slot;      /* the last applied slot, except barriers and no-ops after `chosen` */
     uint64_t term;           /* `barrier` at kept_slot */
     uint64_t chosen;         /* entries up to this slot are known to be chosen */
     uint64_t barrier;        /* the highest ballot that an applied barrier names */
-    uint32_t next_id;        /* above every member id that it has seen */
-    uint32_t stored_level;   /* the directory's feature level; a recovery never lowers it */
+    uint32_t next_id;        /* the id that salvage_list gives to its member */
+    uint32_t stored_level;   /* the lowest feature level that the new epoch may have */
     uint64_t highest_ballot; /* the highest ballot of any log entry */
     /* The applied and the discarded batches after `chosen`. */
     uint64_t unconfirmed_count, discarded_count;

@@ -1,7 +1,8 @@
 /* stats.h - a copy of a replica's counters and gauges, for metrics.
  *
  * No decision depends on them. Taking the copy visits the members, the quotas and locks with
- * waiters, but no session, node or watch. Counters start at 0 with the replica. Pure. */
+ * waiters, but no session, node or watch. Counters start at 0 with the replica, except a Byzantine
+ * cell's `elections`, which is its view. Pure. */
 #ifndef COORD_REPLICA_STATS_H
 #define COORD_REPLICA_STATS_H
 
@@ -16,7 +17,7 @@ struct service;
 struct peer_stats {
     uint32_t id;
     bool linked;
-    /* These fields are set only at the leader. The round trips are those of this term. */
+    /* Metrics use these fields only at the leader. The round trips are those of this term. */
     bool alive, votes, counts;
     uint64_t behind;
     struct histogram round_trips;
@@ -26,7 +27,7 @@ struct replica_stats {
     bool leads;
     uint64_t epoch, elections, leader_changes;
     uint32_t level, voters_count, priority;
-    int64_t quorum_trip_ns; /* 0: unknown, or this member has no vote */
+    int64_t quorum_trip_ns; /* round trip to the nearest quorum; 0: unknown or not applicable */
     uint32_t voters_alive;  /* only if `leads` */
     int failures_tolerated; /* only if `leads` */
     struct peer_stats peers[CELL_MEMBERS_MAX];
@@ -39,7 +40,7 @@ struct replica_stats {
     struct histogram write_times, read_waits;
     uint64_t refused_overload, refused_quota, refused_space;
     uint64_t errors, denials, sessions_expired;
-    uint64_t oldest_wait_since_ms; /* Unix time; 0: nobody waits */
+    uint64_t oldest_wait_since_ms; /* Unix time, or 0; see lock_oldest_wait_ms */
 
     uint64_t nodes, sessions, watches;
     struct state_locks locks;

@@ -16,7 +16,7 @@ enum {
     REDIAL_MS_MIN = 50,
     REDIAL_MS_MAX = 200,
     STABLE_MS = 1000,          /* the break of a link that stood this long is logged again */
-    REDIAL_REJECTED_MS = 2000, /* a wrong cell is not corrected quickly */
+    REDIAL_REJECTED_MS = 2000, /* the pause after a rejection, such as for a wrong cell */
 };
 
 static void wake(void *port)
@@ -77,8 +77,9 @@ static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
 }
 
 /* Schedules the next attempt and reports the loss, after a dialled link has ended or failed. If the
- * link outlasted the longest pause, the next attempt is made at once, because any pause costs a
- * leader its followers. After links that break sooner, the pause grows each time. */
+ * link stood for REDIAL_MS_MAX, a lower id is redialled at once, because any pause costs a leader
+ * its followers. After links that break sooner, the pause grows up to REDIAL_MS_MAX. Call backs and
+ * rejected attempts have pauses of their own. */
 static void peer_lost(struct peer *p, const struct link *l, const char *details)
 {
     int64_t now_ns = rpc_now_ns();

@@ -1,11 +1,11 @@
-/* expiry.h - keeps the certificates of connected clients in the order in which they end. */
+/* expiry.h - keeps the certificates of clients' sessions in the order in which they expire. */
 #ifndef COORD_RPC_EXPIRY_H
 #define COORD_RPC_EXPIRY_H
 
 #include "coordd/contract/config.h"
 #include "coordd/net/shim/connection.h"
 
-/* A report examines this many different certificates, and ignores those that end later. */
+/* A report examines at most this many different certificates, and ignores those that end later. */
 enum { EXPIRY_EXAMINED_MAX = 4096 };
 
 /* One stream's entry. */

@@ -60,8 +60,8 @@ void port_cell_hide(struct port_cell *cell, bool is_hidden);
 void port_set_default(struct port *port, const char *name);
 /* Sets the text with which the cell's calls are refused, as UNAVAILABLE, while it has no rpc. */
 void port_cell_explain(struct port_cell *cell, const char *text);
-/* Like port_cell_explain, but for a cell that does not come back. Its peers treat it like a process
- * that has ended. */
+/* Like port_cell_explain, but for a cell that has failed or was stopped. Its peers treat it like a
+ * process that has ended. */
 void port_cell_set_down(struct port_cell *cell, const char *reason);
 
 /* Sends what is queued, then waits until something happened or deadline_ns

@@ -3,8 +3,9 @@
  * Members come first. While the thread keeps up, it serves each completion as gRPC hands it over.
  * If RPC_SLICE_MS pass without a look at the members' sockets, it empties gRPC's queue instead:
  * members' completions are served, and clients' wait in the backlog. A round serves the backlog
- * for one slice and writes to streams for another. No client's socket is read until both are
- * done, so the backlog holds at most three completions for each stream.
+ * for one slice and writes to streams for another. No client's socket is read until the backlog is
+ * empty and all due writes have begun. So the backlog has at most three completions for each
+ * stream.
  *
  * All cells of the port share these slices, and their clients are served in the order of arrival.
  */
@@ -136,8 +137,8 @@ static void tell_shortage(struct port *port)
             "closed; raise the limit with `ulimit -n` or LimitNOFILE");
 }
 
-/* Serves the links whose timers are due, and returns true if an event was emitted. Lowers *until_ns
- * to the next time at which a link needs a round. */
+/* Serves the links and forwarded calls whose timers are due, and returns true if an event may have
+ * been emitted. Lowers *until_ns to the next time at which one of them needs a round. */
 static bool serve_due_links(struct port *port, int64_t now_ns, int64_t *until_ns)
 {
     bool told = false;

@@ -48,7 +48,7 @@ bool stream_turns_keep(struct stream_turns *t, const struct blob *message)
     if (t->connection == NULL || !outbox_wants(&t->outbox, message))
         return false;
     if (t->outbox.bytes == 0 && !read_progress(t, &progress))
-        return false; /* a UNIX socket does not use the line */
+        return false; /* a UNIX socket or a closed one takes no turns */
     outbox_put(&port->outboxes, &t->outbox, (struct blob *)(uintptr_t)message);
     t->rpc->counters.waiting_bytes += message->length;
     if (!t->is_sending)
@@ -91,7 +91,7 @@ void stream_turns_skip(struct stream_turns *t, struct buffer *queue)
 }
 
 /* If many streams wait, the messages are dropped: a leader that steps down ends all its streams,
- * and must not flood the line. To a client, that is a connection that broke a little earlier. */
+ * and must not flood the network. To a client, that is a connection that broke a little earlier. */
 void stream_turns_finish(struct stream_turns *t, struct buffer *queue)
 {
     if (t->rpc->port->turns.waiting_count <= TURNS_COUNT_MIN)

@@ -17,7 +17,7 @@ struct stream_turns {
     struct outbox outbox;
     struct turn turn;
     bool is_sending;    /* gRPC has not written all of the last turn yet */
-    uint64_t end_bytes; /* otherwise: the connection's byte count at the end of that turn */
+    uint64_t end_bytes; /* the connection's byte count after the last written turn */
 };
 
 void stream_turns_init(struct stream_turns *t, struct rpc *rpc, enum replica_stream_kind kind,
@@ -33,7 +33,8 @@ void stream_turns_begin(struct stream_turns *t, struct buffer *queue);
 void stream_turns_written(struct stream_turns *t);
 /* Appends all waiting messages to *queue, without a turn. */
 void stream_turns_skip(struct stream_turns *t, struct buffer *queue);
-/* Empties the outbox of a stream that ends: into *queue, unless the line is crowded. */
+/* Empties the outbox of a stream that ends. The messages go to *queue, or are dropped if more than
+ * TURNS_COUNT_MIN streams wait for a turn. */
 void stream_turns_finish(struct stream_turns *t, struct buffer *queue);
 
 turn_reporter stream_turns_report;

@@ -19,8 +19,9 @@ struct unary_result {
     const char *why;     /* why it was not answered; borrowed likewise */
 };
 
-/* Starts a call to the same cell at an IP address. With TLS the server must have the certificate of
- * `seat`, or of any seat if that is 0. `method` is a constant; `request` is copied. */
+/* Starts a call to the same cell at an IP address. With `tls = require` the server must have the
+ * certificate of `seat`, or of any seat if that is 0. `method` is a constant; `request` is
+ * copied. */
 struct unary *unary_begin(struct port_cell *cell, const struct address *to, uint32_t seat,
                           const char *method, struct slice request);
 /* Returns true once the call has ended. Call it after each port_poll. */
@@ -33,7 +34,7 @@ void unary_free(struct unary *u);
 #define SEAT_METHOD    "/coord.v1.Replica/Seat"
 #define EXECUTE_METHOD "/coord.v1.Coord/Execute"
 
-/* UNARY_EXECUTE reaches its handler only while the cell has no rpc. */
+/* The handler of UNARY_EXECUTE gets only calls that arrive while the cell has no rpc. */
 enum unary_method { UNARY_SEAT, UNARY_EXECUTE, UNARY_METHODS_COUNT };
 
 struct unary_request {

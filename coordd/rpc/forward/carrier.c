@@ -1,5 +1,5 @@
-/* carrier.c - connections for forwarded calls. They are dialled on demand. Both sides read them in
- * the clients' turn, so they never delay a link. */
+/* carrier.c - connections for forwarded calls. They are dialled on demand. Both sides read them
+ * like clients' connections, so links come first (intake.h). */
 #define _GNU_SOURCE
 #include <poll.h>
 #include <stdlib.h>

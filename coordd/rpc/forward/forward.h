@@ -6,15 +6,16 @@
  *   standby.c   clients' connections that wait for the next change of leader
  *   origin.c    the client's identity, as the forwarder writes it and the target reads it
  *
- * The second hop has methods of its own. So it is never forwarded again, and a server that would
- * mistake it for a call of the forwarder does not know it. Only coordd/rpc includes this file. */
+ * The second hop has methods of its own. So it is never forwarded again, and an older server
+ * refuses it instead of taking it for the forwarder's own call. Only coordd/rpc includes this
+ * file. */
 #ifndef COORD_RPC_FORWARD_H
 #define COORD_RPC_FORWARD_H
 
 #include "coordd/rpc/link.h"
 
 enum {
-    /* The most calls that one process forwards at a time; further ones are redirected. That many
+    /* The most calls that one process forwards at a time; target.c declines further ones. That many
      * fit into one connection. */
     FORWARD_CALLS_MAX = 32000,
     /* The limit on messages that wait for their receivers. At this limit, the calls that have
@@ -44,8 +45,8 @@ struct carrier {
     struct list place; /* in rpc->forwarding.carriers */
     uint32_t member;
     bool secure;
-    bool is_used_up;                     /* it has no stream ids left, and ends with its calls */
-    bool connects;                       /* a dial is under way, and calls wait for its outcome */
+    bool is_used_up;                     /* it has no stream ids left, and gets no new calls */
+    bool connects;                       /* a lookup or dial is under way, and calls wait for it */
     struct tls_dial *dial;               /* owned, while it connects */
     grpc_channel *channel;               /* owned; NULL unless it has connected */
     const struct connection *connection; /* held with `channel` */

@@ -7,7 +7,7 @@
  *
  * The target names the principal from the certificate, and applies its own revocation lists. It
  * believes a chain only from a member's certificate. Without TLS a forwarded client is anonymous,
- * whatever the metadata says. The principal of the carrier is never used. */
+ * whatever the metadata says. The principal of the carrier is never given to the client. */
 #include <stdio.h>
 #include <stdlib.h>
 

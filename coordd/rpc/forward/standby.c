@@ -59,8 +59,8 @@ static void make_room(struct rpc *rpc, int64_t now_ns)
     f->reviewed_count = clients_count;
 }
 
-/* Opens carriers to all members in advance. The next leader may have a long queue of handshakes,
- * and a carrier must not wait in it. */
+/* Opens carriers in advance to the linked members that take forwarded calls. The next leader may
+ * have a long queue of handshakes, and a carrier must not wait in it. */
 static void warm_carriers(struct rpc *rpc, bool secure)
 {
     for (const struct peer *to = rpc->peers; to < rpc->peers + rpc->peers_count; to++)

@@ -1,7 +1,7 @@
 /* target.c - decides where a client's call is served.
  *
  *   coord-forward: leader   at the leader
- *   coord-forward: N        at member N. Only a leader serves streams, so they go to no other
+ *   coord-forward: N        at member N; a stream is forwarded only if N leads
  *
  * A call for the leader that cannot be forwarded is served here, which redirects it. An Execute
  * for member N gets FAILED_PRECONDITION instead, and the client knows that N has not seen it. */

@@ -17,7 +17,8 @@
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/list.h"
 
-/* Below this, messages are kept as they come, which saves a comparison and a copy. */
+/* While `stored_bytes` is below this, large messages do not share values. That saves a comparison
+ * and a copy. */
 enum { OUTBOXES_UNSHARED_BYTES = 4 * 1024 * 1024 };
 
 /* The state that all outboxes of a server share. It begins zeroed. */
