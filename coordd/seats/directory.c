@@ -51,7 +51,8 @@ int seat_directory_clear(const struct serve_config *config)
         result = joining_begin(&trial, config->dir, TRIAL_INCARNATION, config->wal_bytes, why,
                                sizeof why);
     if (result == STORE_OK) {
-        trial.resumed = trial.incarnation != TRIAL_INCARNATION; /* else a crash has left it */
+        /* Keep the file of a real join. One with the trial's incarnation is deleted. */
+        trial.resumed = trial.incarnation != TRIAL_INCARNATION;
         joining_undo(&trial);
         result = stage_check_unused(config->dir, why, sizeof why);
     }

@@ -19,8 +19,8 @@ int seat_directory_rejoin(const struct serve_config *config, const struct store_
                           uint64_t incarnation);
 /* Moves a member's files into a subdirectory. */
 int seat_directory_set_aside(const struct serve_config *config);
-/* Returns whether the data and the settings give the seat different addresses. It resolves host
- * names. */
+/* Returns whether the data and the settings give the seat different addresses, and no `member move`
+ * explains that. It resolves host names. */
 bool seat_is_misplaced(const struct serve_config *config, const struct cell_member *self);
 #define SEAT_ADVICE_ON_ADDRESSES                                                               \
     "if all addresses changed, stop all and run `coordd set-addresses` on each, but never on " \
@@ -31,10 +31,11 @@ struct founding {
     bool only_reads, skips_wait;
     struct fullest_backup fullest, of_others; /* out: this seat's; in: as the other seats report */
     struct founding_status status;            /* set once `done` is true */
-    bool done;                                /* if false, the backup has changed, or see `why` */
-    char why[SETTINGS_WHY_BYTES];             /* "", or an obstacle that may pass */
+    bool done;                                /* the cell has been founded */
+    char why[SETTINGS_WHY_BYTES]; /* "", or why the founding must be tried again later */
 };
-/* Founds the cell: writes the first voter of a new epoch. */
+/* Reads the backups, and founds the cell by writing the first voter of a new epoch. It founds
+ * nothing with `only_reads`, if `why` gets set, or if its newest backup is older than reported. */
 int seat_directory_found(const struct serve_config *config, const struct store_options *storage,
                          struct founding *f);
 void seat_directory_warn_if_on_disk(const struct serve_config *config);

@@ -11,10 +11,15 @@
 #include "libcoord/base/units.h"
 
 enum {
-    LOOK_MS = 50,         /* at least; a server that does not claim never wakes up for it */
-    CLAIMING_LOOK_MS = 5, /* a lookup does not wake the thread */
-    LISTEN_MS = 1200,     /* a founder listens this long; unknown servers ask once a second */
-    WAS_LED_MS = 5000,    /* outlasts a fail-over */
+    /* The interval between decisions without news. The thread does not wake up for it. */
+    LOOK_MS = 50,
+    /* The interval while claiming. It is short because a finished name lookup wakes no thread. */
+    CLAIMING_LOOK_MS = 5,
+    /* The sole voter of a newly founded epoch listens this long before it votes, because servers
+     * that it does not know ask once a second. */
+    LISTEN_MS = 1200,
+    /* `was_led` stays true this long without a leader, to outlast a fail-over. */
+    WAS_LED_MS = 5000,
     TELL_EVERY_MS = 5000,
 };
 
@@ -293,7 +298,7 @@ static void carry_out(struct epoch_claim *c, struct epoch_decision d, int64_t no
     own->stance = d.stance;
     if (d.waits_anew)
         wait_anew(c, now_ns);
-    if (d.served && !c->config->seating.in_memory) /* another member has waited */
+    if (d.served && !c->config->seating.in_memory) /* the wait ends once the epoch has served */
         host_epoch_status(c->host)->waits_until_ns = 0;
     if (d.served || (epoch_claim_votes(c) && serves_at_once(c)))
         host_mark_epoch(c->host, MARK_SERVED);

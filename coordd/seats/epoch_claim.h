@@ -14,9 +14,11 @@ struct epoch_claim {
     uint64_t later_epoch;              /* see later_epoch_find; taken by epoch_claim_begin */
 
     struct epoch_poll epoch_poll;
-    bool has_host; /* the host is loaded, and no other thread uses it */
+    bool has_host; /* true from epoch_claim_begin to epoch_claim_pause */
     bool has_rival;
-    bool knows_served, has_told_served; /* one round tells the members that the epoch has served */
+    /* knows_served: the epoch is marked as served. has_told_served: a round of questions has told
+     * the others so, or the mark was there at epoch_claim_begin. */
+    bool knows_served, has_told_served;
     int64_t listened_ns, look_ns, kept_ns, led_until_ns, tell_ns;
     char text[RPC_WHY_BYTES]; /* the conflict, or another reason not to vote; or "" */
 };
@@ -39,8 +41,8 @@ void epoch_claim_forget(struct epoch_claim *c);
 enum epoch_move epoch_claim_step(struct epoch_claim *c, int64_t now_ns);
 int64_t epoch_claim_wake_at_ns(const struct epoch_claim *c);
 
-/* Takes in the asker's report, and adds this server's to `answer`, whose `standing` the caller
- * provides. Returns false if the server must stay silent. */
+/* Adds this server's report to `answer`, whose `standing` the caller provides. Records the asker's
+ * report if request->of_operator. Returns false if the server must stay silent. */
 bool epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
                         Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
 /* Returns the report of a server that has a leader and was heard in the last seconds, or NULL. */

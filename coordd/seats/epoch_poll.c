@@ -9,8 +9,10 @@
 #include "libcoord/base/units.h"
 
 enum {
-    COSTLY_EVERY_MS = 1000, /* for a live server, as each question may cost a TLS handshake */
-    NAME_TRIES = 4,         /* a name may have several addresses */
+    /* The interval between questions, unless the port is closed or this server claims. Each
+     * question may cost a TLS handshake. */
+    COSTLY_EVERY_MS = 1000,
+    NAME_TRIES = 4, /* a name may have several addresses */
 };
 
 void put_message(const ProtobufCMessage *m, struct buffer *bytes)

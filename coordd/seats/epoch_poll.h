@@ -13,8 +13,8 @@
 enum {
     /* There is room for members, former members and seats. Further reports replace the oldest. */
     EPOCH_POLL_MAX = 2 * CELL_MEMBERS_MAX + SEATS_MAX,
-    /* The pause between two questions to one address. A restarted majority takes longer than this
-     * to elect a leader. */
+    /* The interval between two questions to a closed port, or to any address while this server
+     * claims. A restarted majority takes longer than this to elect a leader. */
     EPOCH_POLL_EVERY_MS = 200,
     EPOCH_POLL_REPORT_MS = UNARY_TIMEOUT_MS + 1000, /* a report counts for this long */
     EPOCH_POLL_STALL_MS = UNARY_TIMEOUT_MS / 2,     /* a longer gap between two steps is a stall */
@@ -27,7 +27,7 @@ struct epoch_poll_target {
     struct address dialled;
     bool is_wanted, is_name, asks_status;
     uint32_t tries_left;  /* in this round; 0: it has answered, or is given up */
-    uint64_t incarnation; /* of the server that answered last */
+    uint64_t incarnation; /* of the server that answered last; 0 after a refused connection */
     int64_t due_ns;
 };
 
@@ -43,7 +43,8 @@ struct epoch_poll {
     struct port_cell *cell; /* borrowed */
     struct epoch_poll_entry own;
     uint32_t seats_count; /* stands in for the count of voters, which 0.4.0 does not report */
-    /* A member that has joined learns the wait and the former servers from the others. */
+    /* How this epoch began. A member that has joined learns the wait and the former servers from
+     * the others. */
     struct epoch_facts origin;
 
     struct epoch_poll_target targets[EPOCH_POLL_MAX];
@@ -51,18 +52,20 @@ struct epoch_poll {
     char *former[CELL_MEMBERS_MAX]; /* pointers into `origin`, for an answer */
     uint32_t calls_count;
     int64_t round_ns, stepped_ns;
-    bool has_news;                             /* the owner clears it */
-    char moved_to[CELL_ADDRESS_BYTES_MAX + 1]; /* this member's address, as a peer lists it */
+    bool has_news; /* the owner clears it */
+    /* This member's address according to a peer that has a leader, if it was moved; else "". */
+    char moved_to[CELL_ADDRESS_BYTES_MAX + 1];
 };
 
 /* Names an address for the next epoch_poll_ask. */
 void epoch_poll_want(struct epoch_poll *c, const char *address);
-/* Asks the wanted addresses that are due, and forgets the others. */
+/* Asks the wanted addresses that are due. Forgets every address that epoch_poll_want has not named
+ * since the last call. */
 void epoch_poll_ask(struct epoch_poll *c, int64_t now_ns);
 /* Collects the answers. Call it after each port_poll. After a stall it begins a new round, because
  * the other servers had no time to answer. */
 void epoch_poll_step(struct epoch_poll *c, int64_t now_ns);
-/* Begins a round, which only the answers to questions from now on can complete. */
+/* Begins a round: cancels the calls under way, so that every address is asked anew. */
 void epoch_poll_begin_round(struct epoch_poll *c, int64_t now_ns);
 bool epoch_poll_is_complete(const struct epoch_poll *c, int64_t now_ns);
 /* Lists this server's entry, and then the recent ones of other members. Returns their count. */

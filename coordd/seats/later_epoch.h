@@ -6,9 +6,9 @@
 
 enum { LATER_EPOCH_MS_MAX = 2000 };
 
-/* Returns the highest epoch above `own` in the name of a scheduled backup of the cell, or 0. A
- * folder that cannot be listed within LATER_EPOCH_MS_MAX counts as empty, because it must not keep
- * a cell down. */
+/* Returns the highest epoch above `own` in the name of a scheduled backup of the cell, or 0. It
+ * ignores what cannot be listed within LATER_EPOCH_MS_MAX, because the folder must not keep a cell
+ * down. */
 uint64_t later_epoch_find(const struct backup_config *backup,
                           const uint8_t cell[REPLICA_CELL_ID_BYTES], uint64_t own);
 

@@ -108,8 +108,8 @@ static void choose(const struct serve_config *config, const struct candidates *a
     }
 }
 
-/* Finds the fullest backup. The last file of each epoch stands for that epoch. A damaged file is
- * left out, since nothing is founded from it. */
+/* Finds the fullest backup of the latest FULLEST_EPOCHS_MAX epochs. The last file of each epoch
+ * stands for that epoch. A file that cannot be opened is left out. */
 static void find_fullest(const struct serve_config *config, const struct candidates *all,
                          struct fullest_backup *ret)
 {

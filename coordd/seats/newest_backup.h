@@ -25,7 +25,8 @@ struct newest_backup {
 
 /* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Damaged ones
  * are logged. Returns false, with `why` (SETTINGS_WHY_BYTES), if the folder cannot be read or all
- * its backups are damaged, because founding without them would lose data. */
+ * its backups are damaged, because founding without them would lose data. A missing folder counts
+ * as empty if its parent exists. */
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
 struct seat_backup newest_backup_rank(const struct newest_backup *b);

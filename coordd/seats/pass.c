@@ -24,7 +24,7 @@ void pass_init(struct pass *p, const struct serve_config *config, struct epoch_p
         p->settings =
             hash_bytes(p->settings + c->seats[i].id, slice_of_string(c->seats[i].address));
     }
-    /* Adds 0 for the only kind that release 0.3 knows. */
+    /* This adds 0 for a memory cell with FOUNDING_EMPTY, so its hash is that of release 0.3. */
     p->settings += 2 * (uint64_t)c->founding + !c->in_memory;
 }
 
@@ -56,7 +56,7 @@ static void begin_call(struct pass *p, uint32_t index, const char *method, struc
 
 static void end_call(struct pass_seat *s, const struct unary_result *result)
 {
-    if (!result->answered) /* gRPC wraps the system's reason in three others */
+    if (!result->answered) /* gRPC's own text for a refused connection is long */
         set_why(s, result->refused ? "nobody listens" : result->why);
     unary_free(s->call);
     s->call = NULL;
@@ -120,7 +120,8 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
         (void)snprintf(fullest->name, sizeof fullest->name, "%s", m->fullest_name);
         if (m->standing != NULL)
             epoch_poll_hear(p->epoch_poll, m->standing);
-        /* Only now, because two seats may have swapped addresses. */
+        /* Confirm the address only after the checks, because two seats may have swapped
+         * addresses. */
         resolver_confirm(p->seats[index].resolver);
     }
     coord__v1__seat_report__free_unpacked(m, NULL);

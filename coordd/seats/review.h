@@ -6,8 +6,8 @@
 
 /* The state of the reviews. It begins zeroed. */
 struct review {
-    struct seats_config read;     /* the settings at the last call */
-    char why[SETTINGS_WHY_BYTES]; /* the last error that was logged */
+    struct seats_config read;     /* the last valid settings that were read */
+    char why[SETTINGS_WHY_BYTES]; /* the error of the last read, or "" */
 };
 
 /* Rereads the settings, and returns true if r->read is to replace `current`. A file may be half

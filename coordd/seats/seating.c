@@ -22,13 +22,13 @@
 #include "libcoord/base/units.h"
 
 enum {
-    PAUSE_MS_MIN = 20, /* between two passes; it doubles while nothing changes */
+    PAUSE_MS_MIN = 20, /* between two passes; it doubles with each wait */
     PAUSE_MS_MAX = 500,
     OBSTACLE_MS = 2000, /* after a founding that was not possible */
     LOOK_MS = 100,      /* between two looks at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
-    COMPARE_MS = 5000,  /* a leader asks the seats for their settings */
-    CALLED_MS = 100,    /* it asks this soon if an empty server has asked it */
+    COMPARE_MS = 5000,  /* between a leader's passes, which compare the settings */
+    CALLED_MS = 100,    /* replaces COMPARE_MS while `is_called` */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
     REVIEW_MS = 1000, /* between reviews of the settings, and of an empty directory on disk */
@@ -75,7 +75,7 @@ static void end(struct seating *m, int status)
 {
     epoch_claim_pause(&m->claim, STANCE_STOPPED);
     m->activity = ENDED;
-    if (host_fault(m->host) == 0) /* a halt saves its verdict before the cell ends */
+    if (host_fault(m->host) == 0) /* a halt reports the end itself, after positions_close */
         host_fail(m->host, status);
     if (!m->is_open)
         port_cell_set_down(m->cell, host_fault_text(host_fault(m->host)));
@@ -140,8 +140,8 @@ static void report_as_member(struct seating *m)
         .epoch = list->epoch};
 }
 
-/* Begins a pass. A new leader first forgets the resolved addresses: as a follower it made no
- * passes, so it may know a name by the address of a retired machine. */
+/* Begins a pass. A new leader first forgets the resolved addresses: a follower seldom makes passes,
+ * so it may know a name by the address of a retired machine. */
 static void begin_asking(struct seating *m)
 {
     if (m->seat.own.leads && !m->has_asked_as_leader) {
@@ -172,7 +172,8 @@ static int open_host(struct seating *m)
     return host_open(m->host, m->port, m->cell, m->reloader, m->listen);
 }
 
-/* Brings a member's report up to date. Returns whether its cell works. */
+/* Brings the report of an open member up to date. Returns whether its cell has a leader and awaits
+ * no seats. */
 static bool look(struct seating *m)
 {
     if (!m->is_open)
@@ -311,8 +312,8 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
 
 /* ---- moves ---- */
 
-/* Logs why this server waits, and pauses. Clients that come to an empty server are told the reason
- * too. */
+/* Pauses, and logs why this server waits, at most once in TELL_EVERY_MS. Clients that come to an
+ * empty server are told the reason too. */
 static void wait_because(struct seating *m, const char *text, const char *so)
 {
     char explanation[RPC_WHY_BYTES];
@@ -356,8 +357,8 @@ static void begin_founding(struct seating *m, bool only_reads)
     begin_task(m, seating_task_found);
 }
 
-/* Waits instead of founding, and rereads the backups now and then. A backup that is copied to this
- * seat meanwhile may end the wait. */
+/* Waits instead of founding. If a founding is allowed, it rereads the backups now and then, because
+ * one that is copied to this seat may end the wait. */
 static void postpone_founding(struct seating *m, const char *text, const char *so)
 {
     bool is_allowed = m->seat.founding != FOUNDING_NEVER ||

@@ -14,7 +14,9 @@
 #include "coordd/storage/stage.h"
 
 enum {
-    REFUSALS_MAX = 3, /* reviews before `coordd recover` is refused; the leader may be lost */
+    /* `coordd recover` is refused after this many reviews in a row have found a leader. One is not
+     * enough, because the leader may just have been lost. */
+    REFUSALS_MAX = 3,
 };
 
 bool seating_list_seats(struct seating *m, const struct seat_report *reports)
@@ -31,8 +33,8 @@ bool seating_list_seats(struct seating *m, const struct seat_report *reports)
     return host_set_seats(m->host, &seats);
 }
 
-/* Checks that the directory's cell fits the settings, which one from `coordd init` may not. That
- * must show before a directory is lost. */
+/* Checks that the directory's cell fits the settings, which one from `coordd init` may not. The
+ * operator must learn of a mismatch before the seat has to replace a lost directory. */
 static int check_member(struct seating *m)
 {
     const char *name = host_identity(m->host)->cell_name;

@@ -33,13 +33,15 @@ struct seating {
     struct epoch_claim claim;
     struct fullest_backup fullest; /* this seat's, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
-    bool is_called;               /* an empty server has asked since the last pass began */
+    /* An empty server has asked since the last pass began. Only a seat on disk sets this. */
+    bool is_called;
     bool has_asked_as_leader;
     enum activity activity;
     uint32_t leader, pause_ms;
     int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;
-    bool is_open;                        /* the host is open */
-    int (*next_task)(struct seating *m); /* closes the host, when a review has ended */
+    bool is_open; /* the host is open */
+    /* The task that closes the host, if it must wait for a review to end; or NULL. */
+    int (*next_task)(struct seating *m);
 
     /* During WORKING, the task's thread owns a closed host and the fields from `status` on. */
     int (*task)(struct seating *m);
@@ -53,7 +55,8 @@ struct seating {
     struct cell_member self; /* this member, as it was loaded */
     uint64_t later_epoch;
     bool has_new_settings, is_misplaced;
-    /* `coordd recover` wants the directory; it holds a member, and is unlocked */
+    /* The results of a review. is_wanted: `coordd recover` wants the directory. is_filled: the
+     * directory holds a member that can be loaded now. */
     bool is_wanted, is_filled;
     bool is_lent;
     uint32_t refusals_count;
@@ -70,7 +73,8 @@ bool seating_list_seats(struct seating *m, const struct seat_report *reports);
 
 /* ---- tasks: they block on the disk, and return an exit status ---- */
 
-/* Loads a directory that this process has neither written nor served. */
+/* Loads the member in the directory. Unless it is a memory or Byzantine cell, it also looks for
+ * backups of a later epoch. */
 int seating_task_load(struct seating *m);
 /* Closes the host and loads it anew, because a replica that has run cannot be opened again. */
 int seating_task_reload(struct seating *m);

@@ -16,7 +16,8 @@ bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, co
  * listing that passes must still leave out what the principal may not read. */
 bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t seq,
                         const Coord__V1__Read *read);
-/* Returns true, and ends the stream with PERMISSION, if the session belongs to another user. */
+/* Returns true, and ends the stream with PERMISSION, if acl_may_attach does not let its principal
+ * attach the session. */
 bool access_denies_session(struct service *sv, struct client_stream *s, uint64_t session);
 /* True if `principal` may learn that `other` is a client of the cell. */
 bool access_shows_principal(const struct service *sv, const char *principal, const char *other);

@@ -177,8 +177,8 @@ static char *path_of_write(const Coord__V1__Command *c)
     return check_strdup(has_path ? room : w->root);
 }
 
-/* Records the batch's oldest write among the slowest. It skips the leader's own commands, which
- * have no principal. */
+/* Records the batch's oldest write if it is among the slowest. It skips the leader's own commands,
+ * which have no principal. */
 static void note_slow(struct service *sv, const struct batch *b, int64_t total_ns)
 {
     struct activity *a = &sv->activity;

@@ -1,8 +1,8 @@
 /* activity.h - what a member's clients ask for, and how long their writes take (`coordctl top`).
  *
- * No decision depends on these figures. Counters, the histogram and the slowest writes are always
- * recorded, the last two once for each log entry. The busiest sessions and paths are sampled only
- * while somebody asks for them. All tables have a fixed size. */
+ * No decision depends on these figures. Counters are always kept. A leader updates the histogram
+ * and the slowest writes once for each of its batches. The busiest sessions and paths are sampled
+ * only while somebody asks for them. All tables have a fixed size. */
 #ifndef COORD_SERVICE_ACTIVITY_H
 #define COORD_SERVICE_ACTIVITY_H
 
@@ -18,11 +18,11 @@ enum {
     ACTIVITY_SAMPLING_MS = 10000,
 };
 
-/* A slot of a table of busy keys. It holds the key with the majority of the slot's samples (Boyer
- * and Moore, 1991). */
+/* A slot of a table of busy keys. If one key has the majority of the slot's samples, the slot holds
+ * it (Boyer and Moore, 1991). */
 struct busy {
     uint64_t key, votes;
-    uint64_t count;     /* requests since the key took the slot */
+    uint64_t count;     /* estimated requests since the key took the slot; it fades */
     struct buffer text; /* with a NUL: the path, or the session's principal */
 };
 
@@ -81,7 +81,8 @@ static inline bool activity_is_due(struct activity *a)
 /* Records the latencies of the batch's writes. Call it when all their results have been queued. */
 void activity_delivered(struct service *sv, const struct batch *batch);
 void activity_release(struct activity *a);
-/* Returns the exclusive upper bound of a bucket of activity.latencies. */
+/* Returns the exclusive upper bound of a bucket of activity.latencies. The last bucket also counts
+ * longer durations. */
 uint64_t activity_bucket_us(uint32_t index);
 /* Starts or continues the sampling, and lets old samples fade. */
 void activity_keep_sampling(struct service *sv);

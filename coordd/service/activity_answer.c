@@ -26,8 +26,8 @@ static size_t describe_busy(const struct service *sv, const char *principal, boo
     for (const struct busy *slot = slots; slot < slots + ACTIVITY_SLOTS; slot++) {
         char *text = (char *)slot->text.data;
 
-        /* A key with a single sample is left out, because one sample does not show that it is
-         * busy. */
+        /* A key is left out if its count is below the largest weight of one sample, because such a
+         * count may be chance. */
         if (slot->count < 2 * (uint64_t)sv->activity.stride - 1 ||
             (count == ACTIVITY_SHOWN_MAX && slot->count <= items[count - 1].count) ||
             !(of_paths ? sees_path : access_shows_principal)(sv, principal, text))

@@ -1,4 +1,4 @@
-/* audit.c - see audit.h. Operations are named as in the .proto files. */
+/* audit.c - see audit.h. Commands are named as in the .proto files. */
 #include "coordd/service/audit.h"
 
 #include <string.h>

@@ -7,7 +7,8 @@
 
 enum {
     ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
-    LOOK_MS = 2,                            /* the interval between two looks while streams wait */
+    /* The least time from a look to the wake-up for the next one, while no turn can begin. */
+    LOOK_MS = 2,
     LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
     SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
     FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
@@ -100,8 +101,8 @@ static bool may_try_more(const struct turns *t, int64_t horizon_ns, uint32_t mea
 
 /* Adjusts count_max at the end of a period. It falls if turns slow each other down, because the
  * line is then full. Otherwise it becomes twice the mean number of turns if it has kept streams
- * waiting, if the throughput has fallen, or as an experiment. A fall after a late turn is ignored,
- * because that transfer goes on without being counted. */
+ * waiting, if the throughput has fallen, or as an experiment. Lower throughput after a late turn is
+ * ignored, because that transfer goes on without being counted. */
 static void adapt_count(struct turns *t, int64_t period_ns, int64_t horizon_ns)
 {
     uint64_t bytes_s = per_second(t->period.bytes, period_ns);
@@ -116,7 +117,7 @@ static void adapt_count(struct turns *t, int64_t period_ns, int64_t horizon_ns)
     bool has_slowed = each_bytes_s < t->each_bytes_s * 3 / 4;
     bool needs_more = has_limited || (bytes_s < t->best_bytes_s * 2 / 3 && !has_been_late(t));
 
-    if (has_slowed) /* a failed try leaves the line to the limit on the rate again */
+    if (has_slowed) /* after a failed experiment, the count returns to its minimum */
         t->count_max = t->is_trying ? TURNS_COUNT_MIN : t->count_max / 2;
     t->has_slowed |= has_slowed;
     t->is_trying = !needs_more && may_try_more(t, horizon_ns, mean_count);
@@ -141,7 +142,7 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
     if (began_ns - t->period.since_ns < horizon_ns + ms_to_ns(TURN_HORIZON_MS))
         return;
     if (t->period.bytes == 0 ||
-        t->turns_ns == 0) { /* these clients are gone, which says nothing of the line */
+        t->turns_ns == 0) { /* a period without progress says nothing about the line */
         forget_line(t, began_ns);
         return;
     }

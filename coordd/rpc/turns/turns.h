@@ -77,7 +77,7 @@ struct turn {
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
     int64_t horizon_ns, began_ns, moved_ns;
-    struct list in_rank;               /* in turns.waiting_by_rank while it waits */
+    struct list in_rank; /* in turns.waiting_by_rank while it waits, unless `is_asked` */
     enum turn_rank rank, running_rank; /* the ranks of its next and its running turn */
     uint64_t asked_bytes;              /* the connection's delivered_bytes when it was asked */
     bool is_asked; /* it has yet to answer; `waiting` is in turns.asked, and `in_rank` in no list */
@@ -111,7 +111,8 @@ struct turns {
     int64_t first_ack_ns; /* the shortest time to a turn's first acknowledgement, or NEVER_NS */
 
     struct turns_tally sample; /* covers some milliseconds; for the limit on the rate */
-    uint64_t peak_bytes_s[2];  /* the best sample of this period, and of the one before */
+    /* The best sample of this period, and that of the one before or else an assumed rate. */
+    uint64_t peak_bytes_s[2];
 
     struct turns_tally period; /* covers more than a horizon; for the limit on the count */
     int64_t turns_ns;          /* the sum of the times that turns used the line in this period */
@@ -120,9 +121,10 @@ struct turns {
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     uint64_t largest_bytes;    /* the size of the largest turn at the last look */
     uint32_t count_max;
-    bool is_trying;                      /* may_try_more has doubled count_max for this period */
-    bool has_slowed;                     /* more turns have made each of them slower */
-    uint64_t best_bytes_s, each_bytes_s; /* a period's best throughput: in total, and per turn */
+    bool is_trying;  /* adapt_count has set count_max as an experiment */
+    bool has_slowed; /* more turns have made each of them slower */
+    /* The throughputs that adapt_count compares a period with: in total, and per turn. */
+    uint64_t best_bytes_s, each_bytes_s;
 };
 
 void turns_init(struct turns *t, turn_reporter *report, turn_asker *ask);

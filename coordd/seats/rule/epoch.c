@@ -85,8 +85,8 @@ static enum epoch_stance advance(const struct epoch_view *v, struct party own, b
                                  bool is_contested)
 {
     enum epoch_stance stance = v->reports->stance;
-    /* A server need not finish its round if another one of its epoch votes: that one has asked
-     * already, and goes on asking. */
+    /* If its epoch has served and has no rival, a server need not finish its round once another one
+     * votes: that one has asked already, and goes on asking. */
     bool has_looked = v->is_complete || (own.served && own.votes && !has_rival);
 
     if (stance == STANCE_WAITS && v->is_complete)

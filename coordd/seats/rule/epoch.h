@@ -23,7 +23,7 @@
 /* The numbers of this enum and the next are sent to other servers. */
 enum epoch_stance {
     STANCE_UNAWARE = 0, /* a server up to 0.4.0: it votes, and does not know this rule */
-    STANCE_STOPPED = 1, /* it has the data, and needs an operator before it can vote */
+    STANCE_STOPPED = 1, /* it is stopped or empty, or an obstacle keeps it from voting */
     STANCE_WAITS = 2,
     STANCE_CLAIMS = 3,
     STANCE_VOTES = 4, /* its replica runs, perhaps as a learner */
@@ -47,8 +47,8 @@ struct epoch_report {
 struct epoch_view {
     const struct epoch_report *reports; /* borrowed; this server's is the first */
     uint32_t count;
-    /* True if every address has answered or timed out since the claim, and since a rival
-     * appeared. */
+    /* True if the current round of questions is over: every address that was asked has answered,
+     * failed or timed out. */
     bool is_complete;
     bool has_seat;
 };

@@ -40,8 +40,8 @@ bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b)
     return a.rank != b.rank ? a.rank > b.rank : a.slot > b.slot;
 }
 
-/* Returns the first seat of `mask` whose clock is within `skew_ms` of those of a majority, or
- * -1. */
+/* Returns the first seat of `mask` whose clock is set and is within `skew_ms` of those of a
+ * majority, or -1. */
 static int find_good_clock(const struct seat *s, const struct seat_report pass[], uint32_t mask,
                            int64_t skew_ms)
 {

@@ -29,8 +29,8 @@
 enum { SEATS_MAX = 7 };
 
 enum {
-    /* A founder's clock must be this close to those of a majority. Two such founders differ by less
-     * than the default wait. */
+    /* A founder's clock must be this close to those of a majority. Two such founders differ by at
+     * most the default wait. */
     SEAT_SKEW_MS_MAX = 30 * 1000,
     SEAT_SKEW_MS_GOOD = 3000, /* a founder whose clock is this close is preferred */
 };
@@ -64,7 +64,7 @@ enum seat_phase {
 
 struct seat_report {
     enum seat_phase phase;
-    bool differs; /* its settings name other seats than ours */
+    bool differs; /* its `members`, `name`, `founding` or `memory` differ from ours */
     bool leads;
     enum seat_order order;
     uint64_t incarnation;
@@ -79,7 +79,7 @@ struct seat {
     uint32_t count, self;
     enum seat_founding founding;
     bool on_disk;
-    struct seat_report own;   /* what this server answers; seat_decide changes only its claim */
+    struct seat_report own;   /* what this server answers; seat_decide changes only `phase` */
     uint64_t seen[SEATS_MAX]; /* the incarnations of the first of two passes, or zeros */
 };
 
