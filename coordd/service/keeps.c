@@ -12,7 +12,8 @@ void keeps_clock_read(struct service *sv)
 {
     struct keep_timer *t = &sv->keeps;
 
-    /* A short keep may be applied after later ends were proposed. */
+    /* A Keep that was just applied may end before locks whose expiry is already proposed. The
+     * search for due expiries then starts again. */
     if (t->expired.ends_ms >= t->read_clock_ms)
         t->expired = (struct keep_end){0};
     t->read_ns = t->due_ns = sv->now_ns;

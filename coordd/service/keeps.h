@@ -17,19 +17,20 @@ struct service;
 enum { KEEP_READING_EVERY_MS = 10000 }; /* the interval while any lock is kept */
 
 struct keep_timer {
-    /* When this member applied or loaded the last reading. The wall time is 0 during the start. */
+    /* When this member applied or loaded the last reading. read_wall_ms is 0 if it was loaded at
+     * start-up. */
     int64_t read_ns, read_wall_ms;
     uint64_t read_clock_ms;
 
-    /* Only the leader uses the fields below. */
+    /* The fields below matter only at the leader. */
     int64_t base_ns;
     uint64_t base_ms; /* the clock at base_ns */
     int64_t due_ns, reading_due_ns;
     struct keep_end expired; /* expiries up to this one have been proposed */
 };
 
-/* Records when this member got the state's reading of the keep clock. Every member calls it when
- * the state has a new reading, or was replaced. */
+/* Records when this member got the state's reading of the keep clock. Every member of a Paxos cell
+ * calls it when the state has a new reading, or was replaced. */
 void keeps_clock_read(struct service *sv);
 
 void keeps_begin(struct service *sv);

@@ -1,8 +1,8 @@
 /* leader_watches.c - clients that ask a follower for the next leader (AwaitLeader).
  *
  * A leader whose machine has died tells its clients nothing, so a follower does. A waiting stream
- * costs no message and no timer. It counts among the server's streams, which are bounded. A member
- * that stays without a leader may be cut off itself, and sends its clients to another. */
+ * causes no messages. It counts among the server's streams, which are bounded. A member that stays
+ * without a leader may be cut off itself, so it sends its clients away to ask another. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 

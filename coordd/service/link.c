@@ -252,7 +252,8 @@ static void lift_limit(struct service *sv)
     sv->budget.unfinished = false;
 }
 
-/* An Open has no events, so it is delivered before its link is attached. */
+/* A command without events is delivered at once, whatever the budget. So an Open is delivered
+ * before its link is attached. */
 void link_applied(struct service *sv, const struct link_block *b, uint64_t number,
                   const struct state_output *said)
 {
@@ -324,7 +325,8 @@ bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat 
     if (l == NULL || !state_session_authentic(sv->state, beat->session, secret) ||
         strcmp(principal, state_session_principal(sv->state, beat->session)) != 0)
         return true;
-    /* The timer restarts even without an answer. That only delays this server's OVER. */
+    /* The timer restarts even without an answer. That only delays this server's report that the
+     * lease is over. */
     *ret = renewals_renew(sv, l);
     return *ret != COORD__V1__STATUS__OK || !l->refuses;
 }

@@ -1,11 +1,11 @@
 /* link.h - the service in a Byzantine cell (coordd/byzantine/replica/README.md).
  *
- * Every server runs it as a leader that is never deposed. Its session streams are the links, and
- * their bounds for a step hold for a block. The replica applies each command itself and calls
- * link_applied, so nothing is queued or deferred.
+ * Every server runs it as a leader that is never deposed. Its session streams are the links. The
+ * limits on a stream's output in one step apply to a whole block. The replica applies each command
+ * itself and calls link_applied, so the service queues no commands.
  *
  * What a link is sent depends on the log alone. A server may lack a link that others have: the
- * functions then send nothing, and return the same. */
+ * functions then send nothing on it, and return the same. */
 #ifndef COORD_SERVICE_LINK_H
 #define COORD_SERVICE_LINK_H
 
@@ -31,9 +31,9 @@ struct link_host {
     void (*over)(void *context, const Coord__V1__Command *command);
 };
 
-/* Starts to serve clients, with every timer at its full length. Call it in the first step, after a
- * service_init without consensus. With `refuses`, no Beat of an existing session is answered OK
- * until its next renewal, because this server may have reported its lease as over. */
+/* Starts to serve clients, with every timer at its full length. Call it within a step, after
+ * link_init. With `refuses`, no Beat of an existing session is answered OK until the session
+ * attaches again, because this server may have reported its lease as over. */
 void link_serve(struct service *sv, bool refuses);
 /* Sets the service up for a Byzantine cell. Call it after service_init. `host` is borrowed. */
 void link_init(struct service *sv, const struct link_host *host);
@@ -77,8 +77,8 @@ void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice
 /* Ends the link because its client broke the protocol. */
 void link_fail(struct service *sv, uint64_t id, const char *why);
 /* Validates the write in `q`, and completes *command, which already has its session and principal.
- * Returns false if it has answered with a refusal. `full` says why the state must not grow, or is
- * NULL. */
+ * Returns false if it refuses the write, and then sends the refusal if this server has the link.
+ * `full` says why the state must not grow, or is NULL. */
 bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,
                 const Coord__V1__Request *q, const char *full, Coord__V1__Command *command);
 /* Serves a read, Watch or Unwatch request of the link. */
@@ -94,10 +94,9 @@ bool link_beat(struct service *sv, const char *principal, const Coord__V1__Beat 
                Coord__V1__Status *ret);
 /* True if the lease of some session has run out, even if LEASE_SLACK_MS has not passed yet. */
 bool link_lease_has_run_out(const struct service *sv);
-/* True if the KeepAlives of some session get no OK until its next renewal. */
+/* True if the KeepAlives of some session get no OK until it attaches again. */
 bool link_refuses_a_lease(const struct service *sv);
-/* Returns why no client is served now, or NULL. The text is borrowed until the next call of the
- * service. */
+/* Returns a constant text that says why no session is served now, or NULL. */
 const char *link_unavailable(struct service *sv);
 
 /* Answers a read. For all link_execute functions, `stream` is an open REPLICA_STREAM_EXECUTE. */

@@ -204,7 +204,8 @@ static bool is_over_memory(struct service *sv, const char *principal, char *why,
 }
 
 /* Returns true, and refuses the write, if the principal is over its memory limit. Only a write can
- * free stored answers, so one write at a time still passes. */
+ * free stored answers. So one that frees them all passes, unless it is an Acquire or its stream has
+ * another write pending. */
 static bool lacks_memory(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command)
 {

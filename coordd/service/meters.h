@@ -28,12 +28,12 @@ struct meters {
 void meters_begin(struct service *sv);
 void meters_end(struct service *sv);
 /* Returns the number of the principal's watches, and of its requests admitted in the last full
- * second. */
+ * second. Both are 0 unless the meters are `active`. */
 void meters_read(const struct service *sv, const char *principal, uint64_t *ret_watches,
                  uint64_t *ret_rate);
 
 /* Returns true, and answers with THROTTLED or NO_SPACE, if the write exceeds the principal's limit
- * on rate or memory. */
+ * on rate or memory. Some writes are exempt, such as those that give something up. */
 bool meters_refuse_write(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command);
 /* Counts a watch that was just added to the stream, for its session and its principal. */

@@ -1,8 +1,9 @@
-/* renewals.c - KeepAlives and cache leases, which the leader grants only under its own lease or,
- * with distrusts_clocks, after a quorum round.
+/* renewals.c - answers KeepAlives and grants cache leases, while the leader has its own lease. With
+ * distrusts_clocks, a KeepAlive needs a quorum round instead, and no cache lease is granted.
  *
- * The lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat, so idle
- * sessions cause no rounds. They do not queue behind their stream's deferred requests. */
+ * The leader's lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat
+ * if it is due within RENEWAL_WAIT_MS, and otherwise ask for a round. On a session's stream, they
+ * do not queue behind deferred reads. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 
@@ -40,7 +41,7 @@ static void answer(struct service *sv, struct client_stream *s, uint64_t session
     Coord__V1__BeatAnswer a = COORD__V1__BEAT_ANSWER__INIT;
 
     if (l != NULL && l->expiring)
-        return; /* the session's expiry is proposed, and not decided yet */
+        return; /* the session's expiry has begun, and is not applied yet */
     a.session = session;
     a.stamp = stamp;
     a.status = l != NULL && authentic ? renewals_renew(sv, l) : COORD__V1__STATUS__EXPIRED;
@@ -120,7 +121,7 @@ void renewals_serve(struct service *sv)
 {
     struct list *first;
 
-    /* The awaited heartbeat may get no grants. */
+    /* While lease_awaited is set, keep asking: the awaited heartbeat may not renew the lease. */
     if (list_empty(&sv->renewals) && !sv->lease_awaited)
         return;
     if (!renewals_may_answer(sv)) {

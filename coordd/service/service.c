@@ -128,7 +128,7 @@ void service_end_step(struct service *sv)
 
     if (sv->leading)
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->progress_at_ns);
-    /* During a hand-over no timer fires. The next leader gets the overdue ones. */
+    /* During a hand-over no lease, delay or kept lock expires. That is left to the next leader. */
     if (sv->leading && !sv->handing_over && timers_have_room(sv))
         out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, sv->keeps.due_ns),
                                  ns_min(leases_wake_at(sv), delays_wake_at(sv)));

@@ -63,11 +63,11 @@ static bool is_large(const struct service *sv, const struct batch *b)
 /* Returns the time from which `b` may take a slot, or NEVER_NS if it must wait until the queue or
  * the slots in flight change.
  *
- * Each slot costs every member a sync. So while slots are in flight, the next one waits until it
- * has as many commands as they have together. A few slots then carry any load. With a distant
- * quorum, that rule would leave the disks idle. There a batch waits only for a part of the round
- * trip, which grows with the load. These extra slots do not raise the limit on bytes in flight,
- * which would pile up in the log if a link is narrow. */
+ * Each slot costs every member a sync. So while slots are in flight, a batch that is not large
+ * waits until it has pipeline_commands commands, and as many as those slots have together. A few
+ * slots then carry any load. With a distant quorum, that rule would leave the disks idle. There a
+ * batch waits only for a part of the round trip, which grows with the load. These extra slots do
+ * not raise the limit on bytes in flight, which would pile up in the log if a link is narrow. */
 static int64_t due_ns(const struct service *sv, const struct batch *b)
 {
     uint32_t outstanding = status_outstanding(sv), commands = 0;

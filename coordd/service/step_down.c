@@ -14,7 +14,7 @@
  * timers. */
 enum {
     DELAYS_BYTES_MAX = 1024 * 1024,
-    DELAY_BYTES = 32 /* the size of a delay without its path */
+    DELAY_BYTES = 32 /* the estimated size of a delay without its path */
 };
 
 static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t heir)

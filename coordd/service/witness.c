@@ -11,8 +11,8 @@ static void answer(struct service *sv, struct client_stream *s, Coord__V1__Statu
     streams_answer_status(sv, s, 0, true, status, why);
 }
 
-/* A death report needs no leader's lease, because an expiry that a deposed leader proposes is never
- * applied. */
+/* A death report needs no leader's lease, because the state refuses this leader's expiry once a
+ * later leader has begun. */
 void witness_reports(struct service *sv, struct client_stream *s,
                      const Coord__V1__ReportDeath *report)
 {

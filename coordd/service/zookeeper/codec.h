@@ -1,8 +1,8 @@
 /* codec.h - the bytes of ZooKeeper's client protocol.
  *
  * A frame is a length followed by that many bytes. Numbers are big-endian and signed. Strings,
- * buffers and vectors begin with their length, which is -1 for null. A request begins with an xid
- * and an opcode, and a reply with the xid, a zxid and an error code.
+ * buffers and vectors begin with their length, which is -1 for null. After the handshake, a request
+ * begins with an xid and an opcode, and a reply with the xid, a zxid and an error code.
  *
  * Decoding allocates nothing: all slices borrow from the input. */
 #ifndef COORD_SERVICE_ZOOKEEPER_CODEC_H

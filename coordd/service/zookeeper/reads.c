@@ -8,10 +8,11 @@
 #include "libcoord/base/check.h"
 
 enum {
-    /* A read cannot pause, so one that needs more work gets SYSTEMERROR. */
+    /* A read cannot pause. So a multiRead or a count of descendants that needs more work gets
+     * SYSTEMERROR. */
     READ_WORK_MAX = 5 * WORK_TURN,
-    PATH_BYTES_PER_WORK = 16,  /* the cost of checking a path */
-    PATH_WEIGHT_PER_WORK = 16, /* the cost of finding its access lists */
+    PATH_BYTES_PER_WORK = 16,  /* checking this many bytes of a path costs one unit of work */
+    PATH_WEIGHT_PER_WORK = 16, /* likewise for zk_path_weight, when access lists are checked */
 };
 
 /* The state of one read while its reply is built. */
