@@ -9,8 +9,8 @@
 enum { SEATS_SETTINGS_COUNT = 6 };
 
 struct seats_config {
-    uint32_t seats_count;                   /* 0: the cell has no seats */
-    struct replica_member seats[SEATS_MAX]; /* by rising seat, which is in `id` */
+    uint32_t seats_count;                   /* 0: this server runs without seats */
+    struct replica_member seats[SEATS_MAX]; /* sorted by `id`, which is the seat's number */
     uint32_t own;                           /* index of this server's seat */
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t wait_ms; /* the wait of a new epoch; 0: none */

@@ -1,13 +1,13 @@
-/* config_text.h - the server's reading of a settings file, for `coordctl setup`, which writes such
- * files on a machine without coordd. */
+/* config_text.h - parses the text of a settings file as the server does, without starting one.
+ * `coordd check` and `coordctl setup` use it. */
 #ifndef COORD_SETTINGS_CONFIG_TEXT_H
 #define COORD_SETTINGS_CONFIG_TEXT_H
 
 #include "coordd/daemon/settings.h"
 #include "libcoord/base/address.h"
 
-/* Checks whether `coordd serve --config` accepts a file with this text. `name` is for the error
- * message. */
+/* Validates the text of a file for `coordd serve --config`. It does not look at a data directory.
+ * `name` is for the error message. */
 MUST_USE enum err config_text_check(const char *name, const char *text, char *why);
 /* Returns the seat of this address in the text's `members`, or 0. Errors in other lines are
  * ignored. */

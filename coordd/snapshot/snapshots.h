@@ -12,16 +12,16 @@
 #include "coordd/snapshot/transfer.h"
 #include "coordd/state/state.h"
 
-/* The pointers are borrowed from the replica for its whole life. */
+/* All pointers in this struct are borrowed from the replica. */
 struct snapshots {
     const struct replica_config *config;
     struct budget *budget;
     transfer_encoder *encode;
-    /* A peer may lie, and ask for a chunk for ever to keep a checkpoint open. */
+    /* Set if a peer may lie, and ask for a chunk for ever to keep a checkpoint open. */
     bool distrusts_peers;
     struct state *state; /* transfer_install replaces it */
 
-    struct effects *out; /* the replica sets both at the start of each step */
+    struct effects *out; /* the replica sets it and now_ns at the start of a step */
     int64_t now_ns;
 
     struct checkpointer checkpoint;

@@ -21,8 +21,8 @@ enum acl_right {
     ACL_LOCK,
     ACL_WRITE,
     ACL_ADMIN, /* everybody has it at a path that no list covers */
-    /* Admin by an access list, or as an operator. Commands that can affect other paths need this
-     * right. */
+    /* Admin by an access list, or as an operator. SetAcl, SetQuota and the administration of the
+     * cell ask for this right. */
     ACL_NAMED_ADMIN,
 };
 
@@ -60,7 +60,7 @@ struct acls {
 struct acl_verdict {
     enum acl_right right;
     const struct acl *list; /* the deciding list; NULL: an operator, or none covers the path */
-    const struct acl_entry *entry; /* the deciding entry; NULL: the principal is not in the list */
+    const struct acl_entry *entry; /* the deciding entry of `list`; NULL: there is none */
     bool byzantine;                /* the cell is Byzantine; only set if no list covers the path */
 };
 
@@ -104,8 +104,8 @@ uint64_t acl_count_within(const struct state *s, struct slice top);
 /* Sums acl_bytes over the access lists at and below `top`, by visiting each. */
 uint64_t acl_bytes_within(const struct state *s, struct slice top);
 
-/* Validates entries[count]. Returns NULL, or a constant that says why it is malformed or repeats an
- * earlier entry. */
+/* Validates the entry at index `count`. Returns NULL, or a constant that says why it is malformed
+ * or repeats an earlier entry. */
 const char *acl_check_entry(const struct acl_entry *entries, uint32_t count);
 size_t acl_bytes(struct slice path, const struct acl_entry *entries, uint32_t count);
 /* Adds or replaces the access list of `path`, and copies the entries. Like acl_free and

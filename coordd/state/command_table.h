@@ -1,7 +1,7 @@
 /* command_table.h - the list of commands, and what each is and may do.
  *
- * A command has one line in COMMAND_TABLE, and is defined by COMMAND in its family's file under
- * commands/. A command of command.proto without a line is refused by command_check, and fails
+ * A command has one line in COMMAND_TABLE, and is defined by COMMAND in a file under commands/ or
+ * zookeeper/. A command of command.proto without a line is refused by command_check, and fails
  * tests/unit/state/test_state_table.c. */
 #ifndef COORD_STATE_COMMAND_TABLE_H
 #define COORD_STATE_COMMAND_TABLE_H
@@ -12,7 +12,7 @@
 #include "libcoord/base/err.h"
 
 /* Each row has a choice of Command.op, its member of the union, and its sender. CLIENT: it is also
- * a choice of Write.op. LEADER: only a leader proposes it. */
+ * a choice of Write.op. LEADER: it is not, and only a server builds it. */
 #define COMMAND_TABLE(ROW)                          \
     ROW(CREATE, create, CLIENT)                     \
     ROW(PUT, put, CLIENT)                           \
@@ -50,16 +50,17 @@ struct command_traits {
     enum { SESSION_OPTIONAL, SESSION_REQUIRED, SESSION_FORBIDDEN } session;
     /* Whether a session that is being killed may send the command. */
     enum { KILLED_REFUSED, KILLED_ALLOWED } when_killed;
-    /* Whether the command is allowed while the disks are full or the state is at its size limit. */
+    /* Whether a client's Write is allowed while the disks are full or the state is at its size
+     * limit. */
     enum { FULL_REFUSED, FULL_ALLOWED, FULL_ONLY_DELETES } when_full;
-    /* A command that frees what other clients wait for may use the reserve of the leader's
-     * queues. The numbers of locks and sessions bound how many there are. */
+    /* Whether the command may use the reserve of the leader's queues. The reserve is mainly for
+     * commands that free what other clients wait for. */
     enum { QUEUE_NORMAL, QUEUE_RESERVE } queue;
     /* What the command can end, at most, of the session that command_subject returns. */
     enum { ENDS_NOTHING, ENDS_GRANTS, ENDS_SESSION, ENDS_EXPIRED_SESSION } ends;
-    /* Quotas on the rate and on memory never hold back a command that gives something up. */
+    /* With RATE_EXEMPT, the quotas on the rate and on memory never hold the command back. */
     enum { RATE_COUNTED, RATE_EXEMPT } rate;
-    /* The class of its entries in the audit log. A command that any client can repeat at will
+    /* The usual class of its entries in the audit log. A command that any client can repeat at will
      * must not displace an administrator's entries. */
     enum { AUDITED_AS_WRITE, AUDITED_AS_ADMIN } audit;
 };

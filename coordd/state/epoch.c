@@ -36,7 +36,7 @@ bool state_is_ahead_of(const struct state *s, uint64_t time_ms)
 {
     uint64_t allowed =
         (time_ms / 1000 << EPOCH_COUNTER_BITS) + (time_ms % 1000 << EPOCH_COUNTER_BITS) / 1000;
-    /* Each kept lock took an extra revision. */
+    /* state_begin_epoch takes an extra revision for each kept lock. */
     return highest_counter(s) > allowed + state_keeps_count(s);
 }
 

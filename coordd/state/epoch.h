@@ -1,12 +1,13 @@
 /* epoch.h - turns a restored or recovered state into the first state of a new epoch.
  *
- * An epoch is a Unix time in seconds. Its counters start at epoch * 2^20. No counter grows by
- * 2^20 in a second, so they start above every number of earlier epochs, including lost ones. That
+ * An epoch is a Unix time in seconds. Its counters start at epoch * 2^20. No counter grows by 2^20
+ * in a second, so they start above every number of earlier epochs, including lost ones. That
  * argument fails after an epoch that began ahead of the clock; the next one then leaps.
  *
- * Clients of the earlier epoch may still believe that they hold locks. One killed session stands
- * in for all of theirs, and the cell serves no client until it has expired. As an ordinary lease,
- * the wait runs on a monotonic clock and survives restarts and leader changes. */
+ * Clients of the earlier epoch may still believe that they hold locks. Unless the wait is turned
+ * off, one killed session stands in for all of theirs, and the cell serves no client until it has
+ * expired. As an ordinary lease, the wait runs on a monotonic clock and survives restarts and
+ * leader changes. */
 #ifndef COORD_STATE_EPOCH_H
 #define COORD_STATE_EPOCH_H
 
@@ -22,23 +23,23 @@ enum { EPOCH_LEAP_S = 1 << 20 };
 
 struct epoch_terms {
     uint64_t epoch;      /* from state_next_epoch_min() to EPOCH_MAX */
-    uint64_t time_s;     /* the Unix time; it equals `epoch` unless the epoch leaps */
+    uint64_t time_s;     /* the state's time is raised to this Unix time; may be 0 */
     const uint8_t *cell; /* the cell id from now on; borrowed */
     uint32_t wait_ms;    /* a valid session lease; 0: no wait, and no lock delays */
 };
 
 struct epoch_losses {
     uint64_t sessions_count, ephemerals_count, locks_count;
-    uint64_t kept_count; /* kept locks lose only their sequencers */
+    uint64_t kept_count; /* the kept locks, which stay held with new sequencers */
 };
 
-/* Returns the lowest epoch that starts above all counters of this state. */
+/* Returns the lowest epoch, from 2 on, that starts above all counters of this state. */
 uint64_t state_next_epoch_min(const struct state *s);
-/* True if the state's counters are above those that an epoch begun at this Unix time would start
- * with. */
+/* True if a counter is ahead of the clock: it exceeds 2^20 times this Unix time in seconds, by more
+ * than the number of kept locks. */
 bool state_is_ahead_of(const struct state *s, uint64_t time_ms);
-/* Returns an epoch more than EPOCH_LEAP_S above `last`. It is `time_s` plus the smallest sufficient
- * multiple of EPOCH_LEAP_S, so it still rises from one second to the next. */
+/* Returns `time_s` plus the smallest multiple of EPOCH_LEAP_S that puts the result more than
+ * EPOCH_LEAP_S above `last`. */
 uint64_t epoch_leap(uint64_t last, uint64_t time_s);
 /* Ends all sessions except those of kept locks, drops the event history and raises all counters and
  * lock generations. No waiter is granted its lock. Permanent nodes keep their content and content

@@ -5,8 +5,8 @@
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 
-/* Returns the time of a past event, or 0. The timeline starts at the loaded checkpoint. For earlier
- * events, only a node's creation and its last change have a time. */
+/* Returns the time of a past event, or 0. If the timeline lacks the revision, the time is known
+ * only if it is that of the node's creation or of its last change. */
 static uint64_t time_of(const struct state *s, const struct state_past *past)
 {
     uint64_t time_ms = timeline_find(&s->history.times, past->revision);

@@ -1,12 +1,13 @@
 /* quota.h - limits on subtrees and on principals (docs/operate/quotas.md).
  *
  * Only the limits are records. Usage is counted when a quota is set or loaded, and then kept up to
- * date. The content of a waiting Acquire counts already, so a grant never needs room.
+ * date. The content of a waiting Acquire counts already, so it needs no more room when it is
+ * granted.
  *
  * With or without a quota, most principals get only a share (tally.h) of what the whole cell has.
  *
  * Invariants: a quota has at least one limit, and only limits of its scope. Usage equals a fresh
- * count. It may exceed a limit that was set later; no command then raises it. */
+ * count. It may exceed a limit, for example one that was set later. */
 #ifndef COORD_STATE_QUOTA_H
 #define COORD_STATE_QUOTA_H
 
@@ -117,7 +118,7 @@ void quota_charge_record(const struct record *r, int64_t bytes);
 uint64_t quota_usage_of(const struct state *s, const char *principal, enum usage usage);
 const char *quota_check_usage(const struct state *s);
 
-/* ---- command_quota.c ---- */
+/* ---- commands/quota.c ---- */
 
 /* True if the quota names a kind of limit that needs QUOTA_SHARES_LEVEL. */
 bool quota_names_later_kind(const Coord__V1__Quota *c);

@@ -4,9 +4,9 @@
  *
  *   series (32)  rank (40)  end of the CA's validity, Unix ms, big-endian (8)  body
  *
- * The entries of a series are ordered by the bytes of their headers, so the result of adding them
- * does not depend on their order or on repetitions. The state has one set, and each replica has
- * another for what it has heard of (coordd/replica/sharing.h).
+ * The entries of a series are ordered by the bytes of their headers, so while the set has room, the
+ * result of adding them does not depend on their order or on repetitions. The state has one set,
+ * and each replica has another for what it has heard of (coordd/replica/sharing.h).
  *
  * Invariants: series rise, and the bounds hold. An entry is replaced only by a higher one of its
  * series, and dropped only to make room after its CA has expired. */

@@ -131,7 +131,8 @@ static enum err refuse(struct step *step, enum err e, const char *why)
     return step_refuse(step, e, step_keep_text(step, slice_of_string(why)));
 }
 
-/* Writes the path of the permit to grant next. Returns ERR_LOCK_HELD if none is free. */
+/* Writes the path of the permit to grant next. Returns ERR_LOCK_HELD if none is free, or another
+ * error that refuses the applicant. */
 static enum err choose(struct step *step, const struct permit_usage *v, const char *gate,
                        char path[PATH_BYTES])
 {

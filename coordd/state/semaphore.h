@@ -2,11 +2,11 @@
  *
  * Permit K of N is the exclusive lock of the child "permit-K-of-N". The lock of the semaphore's own
  * node is its gate. A request for a permit waits there as an applicant, and then moves to the
- * lowest free permit. Nobody is admitted while the gate is held or delayed. That is the operator's
- * stop, and it lets clients of 0.3.0, which hold the gate while they choose a permit, share a
- * semaphore.
+ * lowest free permit. Nobody is admitted while the gate is held or delayed. So an operator can stop
+ * admissions by locking the gate. Clients of 0.3.0 hold it while they choose a permit, and so can
+ * share a semaphore with newer ones.
  *
- * Invariant: between commands, the semaphore of a gate that is headed (lock.h) is full. */
+ * Invariant: between commands, a semaphore is full if lock_is_headed is true for its gate. */
 #ifndef COORD_STATE_SEMAPHORE_H
 #define COORD_STATE_SEMAPHORE_H
 
@@ -33,7 +33,8 @@ MUST_USE enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c
  * of a command. */
 void semaphore_admit(struct step *step);
 
-/* True if no permit can be granted under the limit that the gate's first applicant has named. */
+/* True if all permits of the limit that the gate's first applicant has named are taken, or if there
+ * are more than SEMAPHORE_LOOKS_MAX locks to examine. */
 bool semaphore_is_full(const struct state *s, const struct lock *gate);
 bool semaphore_names_permit(struct slice path);
 bool semaphore_has_permits(const struct node *node);

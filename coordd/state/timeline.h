@@ -1,4 +1,4 @@
-/* timeline.h - the times of the latest revisions, one mark for each batch.
+/* timeline.h - the times of the latest revisions, one mark for each batch that took any.
  *
  * The timeline exists only in memory. It is in no record and no hash, so no command may depend on
  * it. A zeroed struct is empty. */

@@ -51,8 +51,8 @@ static void make_unused_permanent(struct state *s, struct node *node)
     }
 }
 
-/* The sweep has two passes, because a later path may be the last child of an earlier path's
- * parent. */
+/* All removals come first, so that no node is made permanent because of a child that is about to be
+ * removed. */
 void transient_sweep(struct state *s, struct step *step)
 {
     struct slice rest;

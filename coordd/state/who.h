@@ -11,8 +11,8 @@ const char *who_check(struct slice pattern);
 /* Returns how well the pattern matches the principal, or 0 if it does not. The exact name ranks
  * highest, then the longest prefix, `known` and `anyone`. */
 uint32_t who_rank(struct slice pattern, struct slice principal);
-/* True if the principal is member:N, or operator:NAME, which only Byzantine cells have. No access
- * list or quota restricts them. */
+/* True if the principal is member:N, or a Byzantine cell's operator:NAME. Access lists, shares and
+ * quotas on principals do not restrict an operator, but quotas on paths do. */
 bool who_is_operator(struct slice principal);
 bool who_is_member(struct slice principal);
 /* True if the principal is authenticated, by a certificate or by the kernel. */

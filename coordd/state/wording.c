@@ -2,7 +2,7 @@
  *
  * A session's answers are stored in the state with their messages, and so are part of its hash.
  * Members of different releases must compute the same hash, so the texts in this folder's checks
- * and handlers are frozen. This table replaces them when an answer is sent to a client. */
+ * and handlers are frozen. This table replaces some of them when an answer is sent to a client. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

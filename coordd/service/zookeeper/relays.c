@@ -107,8 +107,8 @@ bool zk_share_allows(const struct service *sv, const struct zk_relay *relay, uin
     return share_allows(own, free_after) || !quota_has_share(sv->state, relay->stream->principal);
 }
 
-/* Refuses the stream if its principal may read no part of the tree. It then does not learn whether
- * the tree exists. */
+/* Refuses the stream, and returns true, if its principal may read no part of the tree. The refusal
+ * does not reveal whether the tree exists. */
 static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
 {
     struct client_stream *s = relay->stream;
@@ -125,8 +125,8 @@ static bool lists_refuse(struct service *sv, const struct zk_relay *relay)
     return true;
 }
 
-/* Returns acl_hash_readable for the relay. It reuses the previous relay's result if that has the
- * same principal and tree, which is usual. */
+/* Returns acl_hash_readable for the relay. It reuses the previous relay's result if that is up to
+ * date, and is for the same principal and tree. */
 static uint64_t view_of(const struct service *sv, const struct zk_relay *relay)
 {
     if (relay->place.previous != &sv->zookeeper->relays) {

@@ -19,7 +19,7 @@ bool zk_session_renew(struct service *sv, const struct zk_connection *c)
     return renewals_renew(sv, l) == COORD__V1__STATUS__OK;
 }
 
-/* Java's client pauses for up to 2 s before it reconnects. */
+/* The minimum is needed because Java's client pauses for up to 2 s before it reconnects. */
 uint32_t zookeeper_return_ms(uint32_t timeout_ms)
 {
     enum { RETURN_MS_MIN = 4000 };
@@ -149,7 +149,7 @@ static struct zk_connection *take_opening(struct zk_relay *relay)
     struct reader r = reader_of(buffer_slice(&relay->opening));
     uint64_t number = reader_u64(&r);
 
-    CHECK(!r.failed); /* only an OpenSession gets an Answer on this stream */
+    CHECK(!r.failed); /* of a relay's commands, only an OpenSession has an Answer */
     memmove(relay->opening.data, r.at, r.left);
     relay->opening.length = r.left;
     return zk_connection_find(relay, number);

@@ -108,7 +108,7 @@ static void restore(struct service *sv, struct zk_connection *c, enum list_kind 
     if (zk_path_join(c->relay->root, asked, room, &path) != ERR_OK)
         return;
     z = zk_find(sv->state, path);
-    if ((event = missed(list, z, zxid)) != 0) /* needs no right, as a Stat needs none */
+    if ((event = missed(list, z, zxid)) != 0) /* skips the ZooKeeper ACL, as `exists` does */
         zk_send_event(sv, c, (enum zk_event_type)event, path, NULL);
     else if ((limit = zk_watch_limit(sv, c, path, true)) != NULL)
         zk_connection_close(sv, c, limit);
@@ -124,8 +124,8 @@ static void answer(struct service *sv, struct zk_connection *c, int32_t xid, enu
     zk_queue_answered(sv, c);
 }
 
-/* Each call handles one path, or the start of one vector. Between the calls, the queue checks the
- * budget and the credit. */
+/* Each call restores one path, starts one vector, or sends the reply. Between the calls, the queue
+ * checks the budget and the credit. */
 void zk_restore_watches(struct service *sv, struct zk_connection *c, struct zk_request *r)
 {
     struct reader body = reader_of(zk_body(r));

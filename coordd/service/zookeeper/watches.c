@@ -1,7 +1,7 @@
 /* watches.c - which connection watches which path, and the events that it gets.
  *
- * Watches belong to a connection, and end with it. A connection gets one event for a path and a
- * change, however many of its watches match. While an entry is delivered, only that delivery
+ * Watches belong to a connection, and end with it. A connection gets at most one event for a path
+ * and a change, however many of its watches match. While an entry is delivered, only that delivery
  * changes the table. */
 #include <stdlib.h>
 #include <string.h>
@@ -258,8 +258,8 @@ static void begin_name(struct service *sv, struct slice path)
     d->watch = name == NULL ? NULL : watch_at(name, name->watches.next);
 }
 
-/* Sends the event to the watches on its path, and then to the recursive watches above it. Returns
- * false if the budget ran out. */
+/* Sends the event to the watches on its path. If n->kinds has ZK_WATCH_RECURSIVE, the recursive
+ * watches on its ancestors get it next. Returns false if the budget ran out. */
 static bool notify_watches(struct service *sv, const struct notice *n)
 {
     struct zookeeper *zk = sv->zookeeper;

@@ -1,14 +1,14 @@
 /* writes.c - from a write's frame to a command, and from its result to the reply.
  *
- * A part that is invalid in any state is replaced with a part that fails when it is applied. So the
- * error of a multi is that of its first bad part, as in ZooKeeper. */
+ * If this file finds a part invalid, it replaces it with a part that fails when it is applied. So
+ * the error of a multi is that of its first bad part, as in ZooKeeper. */
 #include <string.h>
 
 #include "coordd/service/zookeeper/inner.h"
 #include "libcoord/base/utf8.h"
 
 enum {
-    MODE_EPHEMERAL = 1, /* up to mode 3, these two are bits */
+    MODE_EPHEMERAL = 1, /* modes 0 to 3 combine this bit and MODE_SEQUENTIAL */
     MODE_SEQUENTIAL = 2,
     MODE_CONTAINER = 4,
     MODE_TTL = 5,

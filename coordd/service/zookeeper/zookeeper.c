@@ -71,8 +71,8 @@ bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a
     return false;
 }
 
-/* Wakes the waiting relays and connections only if a condition has changed. Many may wait, and each
- * message of any client causes a step. */
+/* Wakes the waiting relays and connections only if a condition has changed, or a retry is due. Many
+ * may wait, and each message of any client causes a step. */
 static void wake_if_worth_it(struct service *sv, struct zookeeper *zk)
 {
     bool lease_valid = status_lease_valid(sv);

@@ -26,8 +26,8 @@ size_t zookeeper_watches_count(const struct client_stream *s);
 
 /* True if the import has a node that needs feature level 5. */
 bool zookeeper_import_is_large(const Coord__V1__ZooKeeperImport *import);
-/* Sets command->level to ZK_LARGE_LEVEL if a Delete or an import needs the larger limits of
- * trees. */
+/* Sets command->level to ZK_LARGE_LEVEL for an import that needs that level. It does so for the
+ * Delete of a long path in a tree too, if the cell has the level. Pass no other command. */
 void zookeeper_stamp(const struct service *sv, Coord__V1__Command *command);
 
 /* ---- an entry ---- */
@@ -51,7 +51,7 @@ uint32_t zookeeper_return_ms(uint32_t timeout_ms);
 /* ---- a step ---- */
 
 /* Answers the reads and queues the writes that are ready, and proposes to delete due container and
- * TTL nodes. Only the leader calls it. */
+ * TTL nodes. In a Paxos cell, only the leader calls it. */
 void zookeeper_serve(struct service *sv);
 /* Moves the connections' output to their streams. */
 void zookeeper_flush(struct service *sv);

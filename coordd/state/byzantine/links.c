@@ -1,5 +1,5 @@
 /* links.c - see links.h. The key of a link is its session's id; that of the key set is empty, and
- * that of the level is one zero. */
+ * that of the level is one zero byte. */
 #include "coordd/state/byzantine/links.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* links.h - what only the state of a Byzantine cell has: its key set, its level, and each session's
  * link (coordd/byzantine/replica/README.md).
  *
- * Such a state keeps nothing outside its records, because servers that loaded it at different
- * times must give equal answers: a longer window in place of late answers, no timeline, and every
- * flag of a past event is stored.
+ * Servers that loaded such a state at different times must give equal answers, so the answers may
+ * depend only on its records. It therefore has a longer window of answers instead of late ones
+ * (session.h), has no timeline, and stores the flags of past events.
  *
  * The functions that change the state are called between two state_apply.
  *
@@ -39,8 +39,8 @@ struct session_links {
     struct record record;
     struct buffer key_set;
     uint64_t floor;
-    struct record level_record; /* it exists once the level has risen, and stops older programs */
-    uint32_t level;             /* 0 until the level has risen */
+    struct record level_record;             /* exists once the level has risen */
+    uint32_t level;                         /* 0 until the level has risen */
     struct avl by_session, by_nonce, ended; /* `ended` is ordered by link id */
 };
 
@@ -60,7 +60,7 @@ void state_set_level(struct state *s, uint32_t level);
 const struct state_link *state_link(const struct state *s, uint64_t session);
 /* Returns the latest link of the session with this nonce, or NULL. */
 const struct state_link *state_link_of_nonce(const struct state *s, const uint8_t *nonce);
-/* Returns the highest id of any link that the state has forgotten in this epoch, or 0. */
+/* Returns the highest id of the links that were dropped for LINKS_ENDED_MAX in this epoch, or 0. */
 uint64_t state_links_floor(const struct state *s);
 /* Returns the principal that opened the session, or NULL if there is no such session. */
 const char *state_session_principal(const struct state *s, uint64_t session);

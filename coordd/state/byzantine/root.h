@@ -1,5 +1,5 @@
-/* root.h - the root of a Byzantine cell's state: a hash of its records that no liar can match with
- * other records (libcoord/base/lthash.h).
+/* root.h - the root of a Byzantine cell's state: a collision-resistant hash of its records
+ * (libcoord/base/lthash.h).
  *
  * A state has no root until the first state_root, which hashes all records. From then on it keeps
  * each record's digest, and a call costs only the records that changed since the last. */

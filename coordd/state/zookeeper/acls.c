@@ -209,7 +209,8 @@ struct zk_acl *zk_acl_for_anyone(struct state *s, uint32_t perms)
     return zk_acl_from_entries(s, entries, 1);
 }
 
-/* An ACL of usual size is free, as the node's name is. The quota `nodes` bounds those. */
+/* Like the node's name, the first FREE_BYTES of its ACL are not counted. The quota `nodes` limits
+ * the memory that they take. */
 int64_t zk_acl_quota_bytes(const struct zk_acl *acl)
 {
     enum { FREE_BYTES = 64 };

@@ -47,7 +47,8 @@ static enum err judge_room(struct step *step, const char *path, struct slice res
         return step_refuse(step, ERR_TOO_LARGE, "path: leaves no room for /zookeeper/config");
     while (path_next(&rest, &component))
         missing++;
-    /* A quota counts at most one node for each level of the path that it is asked about. */
+    /* A quota counts at most one new node for each level of the path, so the probe gets a dummy
+     * level for each built-in node. */
     char probe[ZK_PATH_BYTES + 2 * BUILT_IN_NODES];
     (void)snprintf(probe, sizeof probe, "%s/././.", path);
     return quota_judge(step, probe, missing + BUILT_IN_NODES, 0);
@@ -238,7 +239,7 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
             return no(k, ERR_TOO_LARGE,
                       is_large ? "data: the limit is 3 MiB for a node"
                                : "data: the limit is 1 MiB for a node");
-        if (!is_large || i + 1 < c->n_nodes) /* the last node may exceed the limit */
+        if (!is_large || i + 1 < c->n_nodes) /* if is_large, the last node does not count */
             bytes += node->data.len;
     }
     if (c->n_nodes > IMPORT_NODES_MAX || bytes > IMPORT_BYTES_MAX)

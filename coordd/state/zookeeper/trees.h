@@ -1,9 +1,10 @@
 /* trees.h - the part of struct state that belongs to ZooKeeper trees, and the hooks by which the
- * rest of this folder keeps it up to date. A hook that takes a node needs one with a znode.
+ * rest of coordd/state keeps it up to date. A hook that takes a node needs one with a znode, unless
+ * it adds the znode or its comment says otherwise.
  *
- * Invariants: a node has a znode exactly if it is a tree's root or its parent has one. Trees do
- * not nest, and the cell's root is in none. No node of a tree has a lock. A ZooKeeper session holds
- * no lock, and owns only nodes of trees. An ephemeral node is no container and has no TTL. */
+ * Invariants: a node has a znode exactly if it is a tree's root or its parent has one. Trees do not
+ * nest, and the cell's root is in none. No node of a tree has a lock. A ZooKeeper session holds no
+ * lock, and owns only nodes of trees. An ephemeral node is no container and has no TTL. */
 #ifndef COORD_STATE_ZOOKEEPER_TREES_H
 #define COORD_STATE_ZOOKEEPER_TREES_H
 

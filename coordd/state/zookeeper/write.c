@@ -12,11 +12,11 @@
 
 enum {
     SUFFIX_BYTES_MAX = 11, /* ten digits, and a sign after the counter has wrapped */
-    /* The limit on the ACL bytes that a request's parts check, counted once for each identity.
-     * Beyond it, the request gets SYSTEMERROR. */
+    /* The limit on the ACL bytes that a request's parts check, counted once for each identity. Once
+     * it is exceeded, the next part gets SYSTEMERROR. */
     JUDGED_BYTES_MAX = 32 * 1024 * 1024,
-    IDENTITIES_FREE = 4,    /* up to this many identities add no weight to a write */
-    PATH_WEIGHT_FREE = 512, /* paths up to this weight add none either */
+    IDENTITIES_FREE = 4,    /* up to this many identities add no weight to a one-part write */
+    PATH_WEIGHT_FREE = 512, /* a write's paths add no weight up to this total */
     PATH_WEIGHT_PER_RECORD = 32,
 };
 
@@ -277,8 +277,8 @@ static void apply_parts(const struct writing *w, const Coord__V1__ZooKeeperWrite
         step_take_back(step, result->events_begin);
 }
 
-/* Returns the session and counts the write, if this is the session's next write. Otherwise returns
- * NULL. */
+/* Returns the session and counts the write, if it is the session's next write and has the current
+ * leader's ballot. Otherwise returns NULL. */
 static struct session *admit(struct state *s, const Coord__V1__ZooKeeperWrite *c)
 {
     struct session *session = sessions_find(s, c->session);

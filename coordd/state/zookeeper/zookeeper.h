@@ -37,7 +37,7 @@ enum {
     ZK_FRAME_BYTES_USUAL = 1048575, /* ZooKeeper's default limit for a request */
     /* Below this feature level, a tree has the limits of the cell, and no `sasl` ACL. */
     ZK_LARGE_LEVEL = 5,
-    /* The data of a node or a request, which must fit into a message. */
+    /* The limit on a node's data and on a request's frame, so that they fit into a message. */
     ZK_DATA_BYTES_MAX = 3 * 1024 * 1024,
     ZK_PATH_LEVELS_MAX = 256,
     ZK_PATH_BYTES = STATE_PATH_BYTES_HARD + 1,
@@ -80,7 +80,7 @@ struct zk_identities {
 
 struct reader zk_acl_reader(const struct zk_acl *acl);
 bool zk_acl_next(struct reader *r, struct zk_acl_entry *ret);
-/* True if the ACL gives the identities at least one of `perms`, or one of them is the superuser. */
+/* True if the ACL gives the identities at least one of `perms`, or an identity is the superuser. */
 bool zk_acl_allows(const struct zk_acl *acl, struct zk_identities who, uint32_t perms);
 /* True if an ACL may have an entry with this scheme and id. The caller replaces the scheme `auth`
  * first. */
@@ -149,12 +149,14 @@ struct zk_part_result {
 struct zk_result {
     const struct zk_result *next; /* the batch's next result */
     uint64_t session, number;
-    bool is_void; /* out of order, or its session or tree is gone; nothing below is set */
-    uint32_t events_begin, events_end; /* its range in the batch's events; always set */
+    /* The write was not applied: it is out of order or of an earlier leader, its session is gone or
+     * killed, or its tree is not served. */
+    bool is_void;
+    uint32_t events_begin, events_end; /* its range in the batch's events; empty if is_void */
     uint64_t zxid;
     enum zk_error error;
     uint32_t failed;   /* the index of the part with that error */
-    const char *limit; /* the limit that caused ZK_SYSTEM_ERROR or ZK_BAD_ARGUMENTS, or "" */
+    const char *limit; /* with ZK_SYSTEM_ERROR or ZK_BAD_ARGUMENTS: the exceeded limit, or "" */
     struct zk_part_result *parts; /* one for each part, if there is no error */
 };
 
