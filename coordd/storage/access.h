@@ -5,7 +5,7 @@
 
 #include "coordd/storage/store.h"
 
-/* STORE_DENIED, with the owner and mode in `why`, if this process may not read and write the
+/* Returns STORE_DENIED, with the reason in `why`, if this process may not read and write the
  * directory or a file that it needs. Missing files are no error. */
 MUST_USE enum store_result access_check(const char *directory, char *why, size_t why_bytes);
 

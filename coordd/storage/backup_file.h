@@ -7,14 +7,14 @@
 
 enum { BACKUP_NAME_BYTES = 256, BACKUP_WHY_BYTES = 512 };
 
-/* The row of the table `backup`. */
+/* A backup's metadata. An SQLite backup has it in the table `backup`. */
 struct backup_info {
     uint8_t cell[16];
     char name[BACKUP_NAME_BYTES]; /* the cell's name */
     uint32_t member;              /* the member that made the backup */
     uint32_t level;
     uint64_t epoch, slot, revision;
-    uint64_t time_ms; /* Unix time of the snapshot, by that member's clock */
+    uint64_t time_ms; /* Unix time: that member's clock, or the state's own time */
     uint64_t records_count;
     bool is_plain;      /* downloaded from a Byzantine cell; `about` is empty */
     struct slice about; /* checkpoint_about.h; borrowed until the file is closed */

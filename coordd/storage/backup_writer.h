@@ -1,6 +1,6 @@
-/* backup_writer.h - writes a backup file (backup_file.h). Every call blocks on the disk. A call
- * that fails fills `why` (BACKUP_WHY_BYTES); the caller then frees the writer and deletes the file.
- */
+/* backup_writer.h - writes a backup file (backup_file.h). The calls may block on the disk. A call
+ * that fails fills `why` (BACKUP_WHY_BYTES); the caller then frees the writer and deletes the
+ * file. */
 #ifndef COORD_STORAGE_BACKUP_WRITER_H
 #define COORD_STORAGE_BACKUP_WRITER_H
 

@@ -211,7 +211,8 @@ static int disk_open(sqlite3_vfs *real, sqlite3_filename name, sqlite3_file *fil
     uint32_t io = pending_io_begin(IO_METADATA, 0);
     rc = open_real(real, name, real_of(file), flags, ret_flags, &error);
     pending_io_end(io);
-    /* SQLite must then close the file, even if the open failed. */
+    /* If the wrapped file has methods, it must be closed even after a failed open. SQLite does that
+     * only if this file has methods too. */
     if (real_of(file)->pMethods != NULL)
         file->pMethods = &METHODS[real_of(file)->pMethods->iVersion >= 2];
     if (rc != SQLITE_OK)

@@ -18,13 +18,14 @@
  * thread may call it. */
 const char *disk_vfs(const char *under);
 
-/* Returns the errno of this thread's last failed file operation, or 0 if none has failed. */
+/* Returns the errno of this thread's last failed open, read, write, truncate, sync or size query
+ * through this VFS, or 0 if none is known. */
 int disk_error(void);
 /* Returns the text of disk_error() if the SQLite code `rc` reports a file error, and otherwise
  * "". */
 const char *disk_error_text(int rc);
-/* Returns how many file operations have failed on this thread. If the count rises during a call, a
- * failure that SQLite reports only as text may be an I/O error. */
+/* Returns how many of the operations that disk_error covers have failed on this thread. If the
+ * count rises during a call, a failure that SQLite reports only as text may be an I/O error. */
 uint64_t disk_errors(void);
 
 /* True if the errno means a full disk or an exceeded quota. */

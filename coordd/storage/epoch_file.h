@@ -1,8 +1,7 @@
 /* epoch_file.h - the file `epoch-NUMBER`: how a member's epoch began, and whether it has served.
  *
- * It is separate from log.db, so that earlier releases still open the directory. It is written
- * before the member's other files, and the number in its name keeps it apart from the previous
- * epoch's file. */
+ * It is separate from log.db, so that earlier releases still open the directory. The number in its
+ * name lets a recovery write it beside the previous epoch's file. */
 #ifndef COORD_STORAGE_EPOCH_FILE_H
 #define COORD_STORAGE_EPOCH_FILE_H
 
@@ -22,7 +21,7 @@ struct epoch_facts {
     bool founded; /* empty seats founded the epoch */
     uint32_t wait_ms;
     uint64_t follows;      /* the last epoch that the operator knew of; 0: not known */
-    uint32_t former_count; /* the number of servers that had the data from which the epoch began */
+    uint32_t former_count; /* servers that had the data from which the epoch began; 0: none known */
     char former[CELL_MEMBERS_MAX][CELL_ADDRESS_BYTES_MAX + 1];
 };
 
@@ -36,7 +35,7 @@ MUST_USE enum store_result epoch_file_reload(const char *directory, uint64_t epo
 /* Reads the epoch's file. If it is missing or damaged, *ret describes an epoch that an operator
  * began and that has served. */
 void epoch_file_read(const char *directory, uint64_t epoch, struct epoch_facts *ret);
-/* Overwrites and syncs the mark. It writes in place, so that it works on a full disk. */
+/* Overwrites and syncs the mark. It writes in place, because the disk may be full. */
 MUST_USE enum store_result epoch_file_mark(const char *directory, uint64_t epoch,
                                            enum epoch_mark mark, char *why, size_t why_bytes);
 /* Deletes the files of all epochs but this one. The caller holds the lock. */

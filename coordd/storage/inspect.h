@@ -15,7 +15,8 @@ struct inspection {
 };
 
 /* Opens copies of the directory's databases. Returns STORE_LOCKED if a server runs in the
- * directory. `locked` says that the caller holds the directory's lock. */
+ * directory, or a replacement of its files is pending (stage.h). `locked` says that the caller
+ * holds the directory's lock. */
 MUST_USE enum store_result inspection_open(const char *directory, bool locked,
                                            struct inspection *ret, char *why, size_t why_bytes);
 void inspection_close(struct inspection *i);

@@ -19,14 +19,15 @@ struct joining {
 };
 
 /* Creates and locks the directory, and holds `space_bytes` of disk space (0: the default WAL size).
- * Uses `incarnation` unless one is stored. STORE_EXISTS: it holds a member's data. Nothing is left
- * behind on failure. */
+ * Uses `incarnation` unless one is stored. Returns STORE_EXISTS if the directory holds a member's
+ * data. On any failure it calls joining_undo. */
 MUST_USE enum store_result joining_begin(struct joining *j, const char *directory,
                                          uint64_t incarnation, uint64_t space_bytes, char *why,
                                          size_t why_bytes);
 /* Releases the lock and the space, and keeps the incarnation. */
 void joining_end(struct joining *j);
-/* Like joining_end, and removes what this run created. */
+/* Like joining_end, but also removes the files `joining` and `lock` unless `resumed` is set, and
+ * the directories that this run created. */
 void joining_undo(struct joining *j);
 
 #endif

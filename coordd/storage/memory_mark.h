@@ -1,6 +1,6 @@
 /* memory_mark.h - the empty file that marks the directory of a memory cell's member.
  *
- * The mark is created before the member's other files, and deleted after them. So it tells the two
+ * The mark is created before the member's databases, and deleted after them. So it tells the two
  * kinds of directory apart before anything is opened, and the data of a cell on disk is never
  * deleted. */
 #ifndef COORD_STORAGE_MEMORY_MARK_H

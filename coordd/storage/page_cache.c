@@ -51,7 +51,8 @@ static bool set_direct(int fd, bool is_direct)
     return fcntl(fd, F_SETFL, is_direct ? O_DIRECT : 0) == 0;
 }
 
-/* Returns the errno of the sync, or 0. The pages are dropped in either case. */
+/* Syncs the file, and asks the kernel to drop its pages even if that fails. Returns the errno of
+ * the sync, or 0. */
 static int sync_and_drop(int fd, off_t size)
 {
     uint32_t io = pending_io_begin(IO_SYNC, (uint64_t)size);

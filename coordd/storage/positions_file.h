@@ -11,20 +11,21 @@
 #define POSITIONS_FILE "positions"
 enum {
     POSITIONS_FILE_BYTES = 512,
-    /* Without the checksum, stamp, length and running mark. */
+    /* The file's size minus the checksum, stamp, length and running mark. */
     POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 21,
 };
 
 struct positions_file {
     int fd;
     uint64_t incarnation, stamp;
-    /* The previous server did not stop cleanly; releases up to 0.4.0 never set this. */
+    /* The file had the running mark when it was opened: a server did not stop cleanly, or the file
+     * was copied while one ran. Releases up to 0.4.0 never write that mark. */
     bool was_running;
 };
 
 /* Opens or creates the file in a locked directory, and appends the saved table to `table`.
- * *ret_copied is set if the file is a copy of the one to which the table was written. Close `f`
- * even after a failure. */
+ * *ret_copied is set if the file's birth time shows that it is a copy of the one to which the table
+ * was written. Close `f` even after a failure. */
 MUST_USE enum store_result positions_file_open(struct positions_file *f, const char *directory,
                                                uint64_t incarnation, struct buffer *table,
                                                bool *ret_copied, char *why, size_t why_bytes);

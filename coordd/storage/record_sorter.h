@@ -15,8 +15,8 @@ struct record_sorter {
 
 void record_sorter_add(struct record_sorter *s, struct slice chunk);
 size_t record_sorter_bytes(const struct record_sorter *s);
-/* Sorts the records and returns their number. record_sorter_at returns them until the sorter
- * changes. */
+/* Arranges the records in runs, and returns how many remain. record_sorter_at returns them until
+ * the sorter changes. */
 size_t record_sorter_sort(struct record_sorter *s);
 struct chunk_record record_sorter_at(const struct record_sorter *s, size_t index);
 /* Frees the records. The sorter is then empty, and can be used again. */

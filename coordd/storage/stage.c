@@ -31,7 +31,7 @@ struct path {
     char text[STORE_PATH_BYTES];
 };
 
-/* Joins a directory and a name. The entry points have checked that the result fits. */
+/* Joins a directory and a name. A result that is too long is cut off. */
 static struct path path_in(const char *directory, const char *name)
 {
     struct path path;

@@ -1,8 +1,9 @@
-/* stage.h - replaces all of a member's files at once, for a restore or a forced recovery.
+/* stage.h - replaces a member's files at once, for a restore or a forced recovery. Here, a member's
+ * files are its databases and `positions` (member_files in stage.c).
  *
- * The new files are built in a subdirectory, because the data directory may be a mount point.
- * One rename commits them. After a crash before that rename the directory is as it was; after a
- * later crash, the next store_open finishes the replacement. */
+ * The new files are built in a subdirectory, because the data directory may be a mount point. One
+ * rename commits them. After a crash before that rename the old files stay in use; after a later
+ * crash, the next store_open finishes the replacement. */
 #ifndef COORD_STORAGE_STAGE_H
 #define COORD_STORAGE_STAGE_H
 
@@ -34,7 +35,7 @@ uint32_t stage_kept_number(const char *directory);
 
 /* Whether a replacement is committed but not finished. */
 bool stage_pending(const char *directory);
-/* True if the directory holds any file of a member. */
+/* True if the directory holds any of a member's files, or a pending replacement. */
 bool stage_has_member(const char *directory);
 /* Finishes a pending replacement, if there is one. The caller holds the lock. */
 MUST_USE enum store_result stage_finish(const char *directory, char *why, size_t why_bytes);

@@ -1,7 +1,8 @@
 /* call.h - one public call in progress, blocking or asynchronous.
  *
  * An operation (ops/, recipes/) is written once, as a chain of steps. A step names its successor
- * with call_then, and ends with `return call_read(...)` or another function that can wait:
+ * with call_then, and ends with `return call_read(...)` or another function that can wait. If it
+ * has to wait:
  *
  *   blocking      the function waits, and the next step runs in the caller's thread.
  *   asynchronous  the function returns CALL_PENDING, and the next step runs in the client's
@@ -23,8 +24,8 @@ enum { CALL_STEPS_MAX = 6 }; /* the most steps that are scheduled at a time */
 /* Runs one step of a call. `e` and the thread's error detail are the outcome of the previous
  * step. */
 typedef coord_error call_step(struct call *c, coord_error e);
-/* Copies the results from a successful answer, under the group's mutex. Returns false if the answer
- * is incomplete. */
+/* Copies the results from a successful answer. Returns false if the answer is incomplete. It may
+ * run under the group's mutex, so it must not take that. */
 typedef bool call_take(struct call *c, const Coord__V1__Answer *answer);
 /* Returns the outcome of a wait, or CALL_PENDING. Runs under session.mutex. */
 typedef coord_error call_condition(const struct call *c);
@@ -61,14 +62,14 @@ struct call_returns {
 };
 #define RETURNS(...) (&(const struct call_returns){__VA_ARGS__})
 
-/* One public call. A blocking call's struct is on the caller's stack, and starts as zeros except
- * for `ret`. */
+/* One public call. A blocking call's struct is on the caller's stack, and the fields that the
+ * caller does not set must be zero. */
 struct call {
     bool is_async;
     coord_done_callback *done;
     void *context;
-    /* Set for releases and the library's own reads. The limit of calls and coord_session_interrupt
-     * then do not apply, and `done` may be NULL. */
+    /* Set for releases, closes and the library's own calls. The limit of calls and
+     * coord_session_interrupt then do not apply, and `done` may be NULL. */
     bool essential;
     /* The call is refused once the session's keeper has stopped, even after a resume. */
     bool obeys_stop;
@@ -78,7 +79,7 @@ struct call {
     struct coord_session *session; /* NULL for a call of the client; counted if is_async */
     struct call_group *group;
     int64_t began_ns, deadline_ns;
-    uint64_t cancels_count, interrupts_count; /* the group's counts when the call began */
+    uint64_t cancels_count, interrupts_count; /* the group's counts when the call joined it */
 
     /* The operation uses the fields below as it needs. */
     coord_result result;     /* owns the data that it points to, but not the handles */
@@ -95,20 +96,20 @@ struct call {
 
     call_step *steps[CALL_STEPS_MAX];
     uint32_t steps_count;
-    atomic_bool cancelled; /* set by coord_cancel */
+    atomic_bool cancelled; /* set by coord_cancel and coord_client_cancel */
     bool is_resumed;       /* its steps run in the callback queue */
     bool is_listed;        /* `place` is in group->chains */
     struct list place;
 
-    /* The fields below describe the current wait, and are guarded by the group's mutex. */
-    struct list link; /* in the group's waiters, then in a list of results */
+    /* The fields below describe the current wait. While it lasts, the group's mutex guards them. */
+    struct list link; /* in the group's waiters or conditions, then in results or to_wake */
     enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
     call_take *take;
     call_condition *condition;
     struct exchange *exchange; /* counted; the call's latest exchange */
     bool cached;               /* the answer may be cached */
     bool queues;               /* the request may wait in a lock's queue */
-    uint64_t behind;           /* the last event before the answer, which is delivered first */
+    uint64_t behind;           /* for dispatch_await: the last event before the answer */
     coord_error status;
     unsigned cause; /* the cause (cause.h) that goes with `detail` */
 
@@ -116,7 +117,7 @@ struct call {
     char detail[DETAIL_BYTES];
     sem_t woken;
     struct channel *borrowed;       /* for the current wait of a blocking call, or NULL */
-    const struct call_returns *ret; /* or NULL */
+    const struct call_returns *ret; /* of a blocking call, or NULL; unset if is_async */
 };
 _Static_assert(sizeof(struct call) <= 1024, "glibc's cache per thread holds no larger blocks");
 
@@ -217,7 +218,7 @@ void calls_flush(struct call_group *g);
 /* ---- requests outside a session (exchange.c) ---- */
 
 /* Sends the request to one server, waits, and continues with `next`. The call_ask functions succeed
- * even if no server answers; call_reply has the outcome until the next of them. */
+ * even if no server answers; call_reply has the outcome until the next of them, or call_pause. */
 coord_error call_ask_one(struct call *c, const Coord__V1__ExecuteRequest *request,
                          const char *address, int64_t timeout_ms, call_step *next);
 coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *request,
@@ -227,7 +228,8 @@ coord_error call_ask_all(struct call *c, const Coord__V1__ExecuteRequest *reques
  * The search has the call's deadline, and by default client_patience_ms for each server. */
 coord_error call_ask_first(struct call *c, const Coord__V1__ExecuteRequest *request,
                            struct unary_search search, call_step *next);
-/* Returns the answer of the i-th server that was asked, or NULL with the reason in *ret_why. */
+/* Returns the answer of the i-th server that was asked, or NULL with the reason in *ret_why. After
+ * call_ask_first it returns the accepted answer, and ignores `i`. */
 const Coord__V1__Answer *call_reply(const struct call *c, size_t i, const char **ret_why);
 /* Returns the id of the Byzantine cell's member that gave the i-th answer of call_ask_all, or 0. */
 uint32_t call_reply_member(const struct call *c, size_t i);

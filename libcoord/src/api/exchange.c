@@ -12,10 +12,10 @@ struct exchange {
     atomic_uint references; /* one for the call, and one until `unary` is done */
     struct call_group *group;
     struct coord_session *session; /* counted, for `group`; may be NULL */
-    struct call *call; /* guarded by the group's mutex; NULL once the call no longer waits */
+    struct call *call;             /* guarded by the group's mutex; NULL after exchange_abandon */
     struct unary *unary;
     struct unary_found found;
-    size_t count;                                  /* the number of replies; 0 in a search */
+    size_t count;                                  /* of `replies`; 0 in a search or pause */
     char *addresses[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     Coord__V1__Answer *answers[CLIENT_SESSION_ADDRESSES_MAX]; /* owned */
     struct unary_reply replies[];

@@ -14,9 +14,9 @@ struct call_group {
     struct coord_client *client;
     struct coord_session *session; /* NULL: the client's own group */
     pthread_mutex_t *mutex;        /* the session's, or client.own_mutex; guards the lists */
-    struct list waiters;           /* calls that wait for a server */
+    struct list waiters;           /* calls that wait for a server, or pause */
     struct list conditions;        /* calls that wait for a state of the session */
-    struct list chains;            /* asynchronous calls with several steps */
+    struct list chains;            /* asynchronous calls that began a wait with steps left */
     struct list results;           /* asynchronous calls on their way to the callback queue */
     struct list *to_wake;          /* if set, collects blocking calls for calls_wake */
     struct call *starting;         /* the call whose wait is being started, and may end at once */
@@ -28,8 +28,8 @@ struct call_group {
 };
 void calls_init(struct call_group *g, struct coord_client *client, struct coord_session *session,
                 pthread_mutex_t *mutex);
-/* Prefetches the call into the CPU cache. With a thousand calls in flight, each has been evicted
- * when its answer arrives. */
+/* Prefetches the call into the CPU cache. With a thousand calls in flight, it has probably been
+ * evicted when its answer arrives. */
 void call_prefetch(const struct call *c);
 /* Wakes the threads of these blocking calls, and empties the list. Hold no lock, because their next
  * call will need it. */
@@ -43,7 +43,8 @@ coord_error call_submit(struct call *c, struct client_event *event);
  * mutex. */
 void call_answered(struct call *c, const struct client_effect *effect);
 /* Ends the waits whose condition has an outcome, and queues the asynchronous results. Call it after
- * each step of the session. Returns when another step is needed. */
+ * each step of the session. Returns the earliest deadline of the calls that still wait for a
+ * condition, or NEVER_NS. */
 int64_t calls_stepped(struct call_group *g);
 void calls_cancel(struct call_group *g);
 /* Cancels the group's calls, and refuses all later ones. */

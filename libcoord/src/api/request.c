@@ -62,7 +62,7 @@ bool session_had_outage(struct coord_session *s, int64_t since_ns)
  * the cell's disks or the network hold it up. */
 static void note_unanswered(struct coord_session *s, const struct call *c)
 {
-    enum { STALLED_MS = 3000 }; /* a write waits at most 2 s for other clients' caches */
+    enum { STALLED_MS = 3000 }; /* other clients' caches can delay a write by about 2 s */
     int64_t now = now_ns(), since_ns = c->queues ? now : c->began_ns;
     bool had_outage =
         now - since_ns > ms_to_ns(STALLED_MS) || client_session_had_outage(s->pure, since_ns, now);
@@ -131,8 +131,9 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 
-/* The session itself learns of a kill only from the answer to its next KeepAlive. The cell's texts
- * begin with their subject, and never change. */
+/* Returns whether the answer says that the session was killed. The pure session learns that only
+ * from the answer to its next KeepAlive. The cell's texts begin with their subject, and never
+ * change. */
 static bool says_killed(const struct client_effect *e)
 {
     static const char subject[] = "session: ";

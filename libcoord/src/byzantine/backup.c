@@ -1,9 +1,9 @@
 /* backup.c - what coord_backup adds in a Byzantine cell, where its source may lie.
  *
  * Four members have reported each acknowledged write, and any four that answer later include an
- * honest one of them. So the backup must reach the fourth-lowest decided slot. The file's header
- * names its slot, and three members must give that slot's root. The root bounds the size and the
- * time, and the records must match it. */
+ * honest one of them. So the backup must reach the fourth-lowest decided slot, unless a stale one
+ * is allowed. The file's header names its slot, and three members must give that slot's root. The
+ * root limits the size of the records, and they must match it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,8 +164,8 @@ static const char *error_of_header(const struct download *d)
     return h->slot < d->request.min_slot ? "the backup lacks acknowledged writes" : NULL;
 }
 
-/* Checks a piece of the file, and overwrites the source's description of the file with verified
- * values. Returns NULL, or why the source has failed. */
+/* Checks a piece of the file, and overwrites the source's description of the file with values from
+ * the survey and from the file itself. Returns NULL, or why the source has failed. */
 static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
 {
     struct download_check *k = d->check;

@@ -12,7 +12,7 @@
 #include "libcoord/src/ops/member_list.h"
 #include "libcoord/src/ops/survey.h"
 
-enum { OWN_WARNINGS_MAX = 8 }; /* warnings shown per member; further ones are dropped */
+enum { OWN_WARNINGS_MAX = 8 }; /* TLS warnings shown per member; further ones are dropped */
 
 typedef Coord__V1__MemberStatus status;
 
@@ -257,7 +257,7 @@ static coord_error take_list(struct call *c, coord_error e)
 static coord_error ask_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
                                const char *address)
 {
-    if (change == NULL) { /* return the list that three members agree on */
+    if (change == NULL) { /* no change: return the member list from the status */
         call_then(c, take_list);
         return byzantine_status(c, ns_max(0, unary_wait_ms(c->deadline_ns, INT64_MAX)));
     }

@@ -23,7 +23,7 @@ static coord_error give_up(const struct call *c, coord_error e)
 }
 
 /* Judges the answers to the request. One upgraded member is enough to hold the level, so a refusal
- * by older programs is not final. */
+ * by older programs is final only if no member has accepted the request. */
 static coord_error requested(struct call *c, coord_error e)
 {
     const struct survey *survey = c->state;

@@ -1,5 +1,6 @@
 /* outvoted.h - a client remembers the members that its sessions' juries have outvoted, until it
- * meets their successors. Any thread may call these functions, under any lock. */
+ * meets their successors. These functions take no lock, and any thread may call them.
+ * outvoted_collect needs the lock that guards its jury. */
 #ifndef LIBCOORD_BYZANTINE_OUTVOTED_H
 #define LIBCOORD_BYZANTINE_OUTVOTED_H
 

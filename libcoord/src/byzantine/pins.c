@@ -31,8 +31,9 @@ static bool decode_key(const uint8_t *from, const uint8_t *to, uint8_t ret[KEY_B
     return length == KEY_BYTES;
 }
 
-/* Reads the keys of a file without OpenSSL's PEM reader. Where files were joined, a newline may be
- * missing, or a byte order mark may precede a key. OpenSSL would stop there, or skip that key. */
+/* Finds the keys in a file, and passes them to OpenSSL's PEM reader one by one. Where files were
+ * joined, a newline may be missing, or a byte order mark may precede a key. Given the whole file,
+ * OpenSSL would stop there, or skip that key. */
 static bool decode(struct slice file, struct pins *ret)
 {
     static const char begin[] = "-----BEGIN PUBLIC KEY-----", end[] = "-----END PUBLIC KEY-----";

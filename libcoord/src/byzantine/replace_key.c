@@ -131,7 +131,8 @@ static bool has_key(const struct replacement *r, const status *m)
                        slice_of(r->key, sizeof r->key));
 }
 
-/* Builds the member list. A member counts as ready when it has the state of the cell's key set. */
+/* Builds the member list. A member counts as ready if it has reached the cell's key set and lists
+ * the new key. */
 static coord_member_list *list_of(const struct replacement *r, const struct agreed_status *t)
 {
     Coord__V1__MemberInfo members[JURY_MEMBERS], *pointers[JURY_MEMBERS];

@@ -12,7 +12,7 @@
  * may be lies. Both are borrowed. */
 typedef void status_poll_done(void *context, const Coord__V1__MemberStatus *cell, const char *why,
                               unsigned cause);
-/* Starts a poll for discovery, which ends with the third equal answer. */
+/* Starts a poll for discovery, which ends early once three members agree on the cell. */
 void status_poll_begin(struct coord_client *c, int64_t timeout_ms, status_poll_done *done,
                        void *context);
 

@@ -30,7 +30,7 @@ struct member_streams {
     struct seat seats[CLIENT_SESSION_ADDRESSES_MAX];
     /* The dialled seats keep their `conn` after the link ends. */
     uint32_t seats_count, dialled_count;
-    const struct conn *failed; /* the connection whose stream ended last in this link, or NULL */
+    const struct conn *failed; /* the connection whose stream failed last in this link, or NULL */
     unsigned ended_beats_counts[JURY_MEMBERS]; /* the client's counts, as last passed to the jury */
 };
 
@@ -160,9 +160,10 @@ static void send_all(struct member_streams *p)
     }
 }
 
-/* Ends the link. If `silent_since_ns` is not 0, each connection that has been silent since then is
- * replaced. Only Beats and the status poll can show such silence: all other requests wait for the
- * log, and new handshakes would slow a slow cell further. */
+/* Ends the link. `silent_since_ns` is not 0 if the core has given up waiting for an answer. If the
+ * link was established, its connections are then reported to conn_doubt, which may replace them.
+ * Before that, silence is no sign of a dead connection: an Open or Attach waits for the log, and
+ * new handshakes would slow a slow cell further. */
 static void hang_up(struct member_streams *p, int64_t silent_since_ns)
 {
     send_all(p);

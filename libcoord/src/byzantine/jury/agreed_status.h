@@ -32,7 +32,7 @@ bool agreed_liar(const struct agreed_status *t, uint32_t member);
 /* The reason why a member that answers takes no part in the cell. It may rest on that member's
  * answer alone. */
 enum agreed_absence {
-    ABSENCE_NONE, /* the member takes part, or has not answered */
+    ABSENCE_NONE, /* the answers show no such reason */
     ABSENCE_OTHER_CELL,
     ABSENCE_OTHER_START, /* it began its first key set from other keys or another backup */
     ABSENCE_NO_STATE,

@@ -14,7 +14,7 @@ enum {
 /* The Beats that a session has sent, and the members' answers. It begins zeroed. */
 struct beats {
     uint64_t sent[BEATS_REMEMBERED], sent_count;  /* a ring of stamps */
-    uint64_t stamps[BEAT_STATUSES][JURY_MEMBERS]; /* of the latest Beat with that answer */
+    uint64_t stamps[BEAT_STATUSES][JURY_MEMBERS]; /* by status and member: the highest stamp */
 };
 
 void beats_note_sent(struct beats *b, uint64_t stamp);

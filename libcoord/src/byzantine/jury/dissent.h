@@ -13,7 +13,7 @@
 
 enum {
     DISSENT_QUORUM = 3,
-    DISSENT_WINDOW = 8, /* in reports; a member further ahead or behind is not judged */
+    DISSENT_WINDOW = 8, /* how many of a member's latest reports are kept for comparison */
 };
 
 /* The latest reports of one member. It begins zeroed. */

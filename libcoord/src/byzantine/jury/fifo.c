@@ -19,7 +19,7 @@ size_t fifo_bytes(const struct fifo *f)
 void fifo_push(struct fifo *f, struct slice bytes)
 {
     size_t used = fifo_bytes(f);
-    if (f->first > used) { /* so each byte moves once on average */
+    if (f->first > used) { /* so each byte moves at most once on average */
         memmove(f->entries.data, f->entries.data + f->first, used);
         f->entries.length = used;
         f->first = 0;

@@ -37,13 +37,13 @@ struct jury_link {
     struct voice voices[JURY_MEMBERS];
     struct testimony testimonies[JURY_MEMBERS];
     uint64_t handed, session, name;       /* the last two are from the first report */
-    uint64_t sent, confirmed;             /* counts of messages, including the link's first */
+    uint64_t sent, confirmed;             /* counts of the link's messages, except direct ones */
     size_t lengths[JURY_UNCONFIRMED_MAX]; /* of the last messages, by number */
     struct fifo waiting;                  /* the core's requests */
     struct buffer request;   /* direct reads, until they are answered or go to the log */
     uint64_t direct;         /* the id of those reads while they bypass the log; else 0 */
     int64_t waits_since_ns;  /* NEVER_NS: nothing is awaited */
-    bool lags;               /* two members have answered since then, and the fourth has not */
+    bool lags;               /* two members have answered in this wait, but no four alike */
     int64_t broken_since_ns; /* when a stream that had spoken ended; or NEVER_NS */
 };
 
@@ -138,7 +138,8 @@ static uint32_t connected_members(const struct jury_link *l)
     return members;
 }
 
-/* Queues a member's report. Returns false if its queues would exceed JURY_HELD_BYTES_MAX. */
+/* Queues a member's report, unless it is no longer needed. Returns false if the member's queues
+ * would exceed JURY_HELD_BYTES_MAX. */
 static bool hear_report(struct jury_link *l, struct voice *v, struct slice bytes, uint64_t direct)
 {
     if (fifo_bytes(&v->reports) + fifo_bytes(&v->answer) + bytes.length > JURY_HELD_BYTES_MAX)
@@ -405,8 +406,8 @@ int64_t jury_wake_at(const struct jury *j)
     if (j->link.waits_since_ns == NEVER_NS || j->link.over != NULL)
         return NEVER_NS;
     int64_t stall_ms = is_worn(&j->link) ? JURY_STALL_MS : j->stall_ms * timeouts_count(&j->link);
-    /* No member is ahead, so all wait for the log, and a new link would add to the load. Beats
-     * detect a dead connection. */
+    /* At most one member is ahead, so the log is probably slow, and a new link would add to the
+     * load. Beats detect a dead connection. */
     if (!j->link.lags)
         stall_ms = ns_max(stall_ms, JURY_STALL_MS_MAX);
     return j->link.waits_since_ns +

@@ -1,7 +1,7 @@
 /* jury.h - turns the streams to the five servers of a Byzantine cell into one link, which the
  * session core (session.h) takes for one server. README.md has the rules.
  *
- * The core sees nothing that fewer than four members said in the same bytes. Two of any four are
+ * The core gets a reply only if four members have sent it in the same bytes. Two of any four are
  * honest.
  *
  * Pure. One jury serves one session. The core gets one endpoint of any name, and LINK_UP with only
