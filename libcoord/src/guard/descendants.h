@@ -37,10 +37,10 @@ struct descendants {
  * calls. The search stops at `until_ns` of CLOCK_BOOTTIME. The caller calls process_list_release
  * afterwards. */
 void descendants_find(struct descendants *d, int64_t until_ns);
-/* Decides which descendants belong to the job. Call this before the functions below. With
- * `is_ending`, it also continues stopped nested guardians. */
+/* Decides which descendants belong to the job. Call this before descendants_signal. With
+ * `is_ending`, it also continues the nested guardians that are our own children. */
 void descendants_sort(struct descendants *d, struct job *job, bool is_ending);
-/* Whether descendants_signal reaches the process. */
+/* Returns whether descendants_signal signals the process, unless its `skipped` names it. */
 bool descendant_is_signalled(const struct process *p);
 /* Signals the job, except nested guardians, their jobs, and the process and the group `skipped`
  * (-1: none). Returns a living process that we may not signal, or 0. */
@@ -49,8 +49,8 @@ pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped)
  * joined an unrelated group. */
 bool descendant_owns_group(const struct process *p);
 
-/* Kills what is left of the session that a dead guardian led, if it led one. Returns true if
- * nothing of it was alive. The caller need not be a subreaper. */
+/* Kills what is left of the session that a dead guardian led, if it led one. Returns true if it is
+ * certain that nothing of it was alive. The caller need not be a subreaper. */
 bool descendants_kill_session(pid_t guardian);
 
 #endif

@@ -20,12 +20,12 @@ struct group_ties {
     } list[GROUP_TIES_MAX];
     size_t count;
 };
-/* Makes the kernel signal the group when this process ends, which must not fork afterwards. A
- * parent-death signal reaches one process only, and is lost if another of its threads calls exec.
- * False if the system refuses. */
+/* Makes the kernel signal the group when this process ends. A child that is forked afterwards must
+ * close the ties' pipes. (A parent-death signal reaches one process only, and is lost if another of
+ * its threads calls exec.) Returns false if `ties` is full or the system refuses. */
 bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number);
 enum { GROUP_ALL = -1 };
-/* Undoes group_tie_to_us, if the group is tied. */
+/* Undoes group_tie_to_us for the group, if it is tied, or for all groups with GROUP_ALL. */
 void group_untie(struct group_ties *ties, pid_t group);
 
 /* Returns whether enough descriptors for a search of /proc are left above `descriptor`. Raises

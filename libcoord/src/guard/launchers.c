@@ -57,8 +57,8 @@ static bool has_ended(const struct launcher *l)
     return l->pidfd >= 0 ? poll(&end, 1, 0) == 1 : !exists(l->pid);
 }
 
-/* Returns whether a signal has ended the launcher. SIGPIPE does not count: such a launcher has only
- * lost its reader, as in `pg_ctl start | head -1`. */
+/* Returns whether a signal has ended the launcher. Except for the command itself, SIGPIPE does not
+ * count: such a launcher has only lost its reader, as in `pg_ctl start | head -1`. */
 static bool was_killed(const struct launchers *all, const struct launcher *l)
 {
     if (l->pid == all->command)

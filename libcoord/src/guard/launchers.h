@@ -2,7 +2,8 @@
  * 67).
  *
  * A launcher is a process of the job that has a child outside the command's session. If it ends by
- * a signal, or reports a crash with the exit code 128 + N, its children stay in the job.
+ * a signal, or reports a crash with the exit code 128 + N, its children stay in the job. was_killed
+ * makes an exception for SIGPIPE.
  *
  * Linux tells only a parent how a process has ended; from 6.15 on it also tells the holder of a
  * pidfd. Where it does not, the command's status counts for the launchers of the last second. */
@@ -23,7 +24,7 @@ struct launchers {
     } list[LAUNCHERS_MAX];
     size_t count;
     pid_t command;
-    int command_signal; /* the signal that killed the command, or 0; set by the owner */
+    int command_signal; /* the signal held to have killed the command, or 0; set by the owner */
 };
 
 /* Returns the signal that ended a process, or the crash that its exit code reports; 0 if it ended

@@ -65,8 +65,8 @@ void signals_get_ignored(sigset_t *ret)
             sigaddset(ret, number);
 }
 
-/* Returns whether a signal is forwarded to the command. Faults are not, because they concern this
- * process. Nor are the signals of job control: a stopped command would keep the lock, and the
+/* Returns whether a signal is forwarded to the command. Faults and SIGCHLD are not, because they
+ * concern this process. Nor are the stop signals: a stopped command would keep the lock, and the
  * shell, which does not know its process group, could not continue it. */
 static bool is_forwarded(int number)
 {

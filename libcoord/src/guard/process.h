@@ -11,11 +11,11 @@ enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
 
 /* Converts a status of waitpid to the exit code that a shell would report. */
 int child_code(int status);
-enum { REAPED_MAX = 4096 }; /* per call, so that a flood of orphans cannot hold the caller up */
-/* Reaps exited children until there is none, or `kept` is the next. */
+enum { REAPED_MAX = 4096 }; /* so that a flood of orphans cannot hold up child_reap_others */
+/* Reaps up to REAPED_MAX exited children. Stops when there is none, or `kept` is the next. */
 void child_reap_others(pid_t kept);
 
-enum { PID_LEVELS_MAX = 33 }; /* Linux nests PID namespaces at most this deep */
+enum { PID_LEVELS_MAX = 33 }; /* Linux has the root PID namespace and up to 32 nested levels */
 /* Inside a contained command, /proc belongs to an outer PID namespace, so its pids are not those
  * of getpid and kill. Lists a process's pids from that namespace inwards, and returns their count:
  * 0 if /proc does not tell. */
@@ -31,9 +31,9 @@ void signals_add_forwarded(sigset_t *set, const sigset_t *ignored);
 /* For POSIX_SPAWN_SETSIGDEF: resets every signal except the ignored ones. */
 void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignored);
 
-/* These functions check the arguments of a guardian or witness, which acts on them. */
+/* A guardian or witness acts on its arguments, so it checks them with these functions. */
 int descriptor_of(const char *text); /* -1 if it is no number */
-bool is_set_id(void);                /* also after seteuid(): a child would start with AT_SECURE */
+bool is_set_id(void);                /* started set-ID, or the real and effective IDs differ */
 /* Returns whether `fd` is a pipe that this user created, as the library passes it. It is always
  * false in a set-ID program. */
 bool is_own_pipe(int fd);

@@ -95,8 +95,8 @@ struct process *process_list_at(const struct process_list *list, size_t index)
     return index < list->entries.length / sizeof(*all) ? &all[index] : NULL;
 }
 
-/* Returns the next entry of the directory whose name is a number. At the end it closes the
- * directory and returns 0. */
+/* Returns the next entry of the directory whose name is a number. At the end, or once until_ns has
+ * passed, it closes the directory and returns 0. */
 static pid_t next_number(struct process_list *list, DIR *directory)
 {
     if (directory == NULL)

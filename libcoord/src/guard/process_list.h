@@ -33,13 +33,13 @@ struct process_list {
     size_t depth;          /* the levels from the PID namespace of /proc down to ours */
     struct buffer entries; /* of struct process */
     int64_t until_ns;      /* of CLOCK_BOOTTIME; reading stops then, and leaves gaps */
-    bool has_gaps;         /* a read failed, for example for lack of descriptors */
+    bool has_gaps;         /* the list may be incomplete, for example for lack of time */
 };
 
 /* Starts with an empty list. */
 void process_list_init(struct process_list *list);
 void process_list_release(struct process_list *list);
-/* Returns false once until_ns has passed. */
+/* Returns false, and sets has_gaps, once until_ns has passed. */
 bool process_list_has_time(struct process_list *list);
 /* Returns the process at `index`, or NULL beyond the end. It is borrowed until the next
  * addition. */

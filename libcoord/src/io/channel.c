@@ -5,8 +5,9 @@
  * connects and closes. nghttp2's callbacks only queue tasks, so nothing is flushed or freed inside
  * them.
  *
- * A channel is referenced by its owner, by itself until it is closed, by each stream, and by its
- * queued task. A stream is referenced by its owner, and by itself until `end` has been called. */
+ * A channel is referenced by its owner, by itself until it is closed, by each stream, by a
+ * borrower, and by its queued task. A stream is referenced by its owner, and by itself until `end`
+ * has been called. */
 #include "libcoord/src/io/channel.h"
 
 #include <stdlib.h>
@@ -25,8 +26,9 @@ enum {
      * longest lease has a KeepAlive every 20 s, so a connection with a session needs no PING. */
     PING_AFTER_MS = 25000,
     PING_TIMEOUT_MS = 2000,
-    WRITE_BYTES = 112 * 1024, /* the size of one write, give or take a frame */
-    BURST_NS = 20000,         /* messages that follow each other this closely are sent together */
+    WRITE_BYTES = 112 * 1024, /* the largest write, give or take a frame */
+    /* A message that comes this soon after sent_ns is left to the polling thread to send. */
+    BURST_NS = 20000,
     /* A burst is sent at this count, so that the server can start on it. */
     BURST_MESSAGES_MAX = 128,
     LOAN_READS_MAX = 2,
@@ -49,12 +51,12 @@ struct channel {
     struct h2 h2;
     struct jury_speaker speaker; /* as in struct tls; constant once a byte has arrived */
     struct buffer out;           /* frames that the socket has not taken */
-    int64_t heard_ns;            /* the time of the last read, or of the connect */
+    int64_t heard_ns;            /* the time of the last read, connect or TLS handshake */
     int64_t ready_ns;
     int64_t upload_ns;     /* as in struct stream_transfers */
     int64_t pinged_ns;     /* when a PING was sent; 0: none since heard_ns */
-    uint32_t unsent_count; /* messages since the last flush */
-    int64_t sent_ns;       /* when an application thread last wrote; 0: not since the last read */
+    uint32_t unsent_count; /* messages added since the last flush while `task` was queued */
+    int64_t sent_ns;       /* when flush_now_or_soon last wrote at once; 0 after a read */
     /* When the loan is recalled; NEVER_NS: the last one was returned in time. */
     int64_t loan_end_ns;
 };
@@ -159,7 +161,7 @@ static void flush(struct channel *c)
     }
 }
 
-/* Asks the polling thread to flush the channel, and to close it if that is due. */
+/* Asks the polling thread to connect or flush the channel, and to close it if that is due. */
 static void queue_task(struct channel *c)
 {
     if (c->task_queued || c->closed != NULL)
@@ -197,8 +199,8 @@ static void flush_now_or_soon(struct channel *c)
 
 /* ---- the polling thread ---- */
 
-/* Ends each visit of the polling thread. It flushes the channel, closes it if it has failed or is
- * not needed, and unlocks it. */
+/* Flushes the channel, closes it if it has failed or is not needed, and unlocks it. Only the
+ * polling thread calls this. */
 static void settle(struct channel *c, const char *failure)
 {
     if (c->superseded)

@@ -17,11 +17,10 @@ struct conn;
 struct stream;
 
 struct channel *channel_new(struct conn *server);
-/* Writes the channel's state, ready_ns and heard_ns to *ret. Streams wait until the state is
- * DIAL_READY. */
+/* Writes the channel's state, ready_ns and heard_ns to *ret. */
 void channel_describe(struct channel *c, struct dialled *ret);
-/* True if another stream can begin without waiting. *streams_max is the server's limit, or 0 for
- * none. It is updated if the server has named it on this channel. */
+/* True if the channel has fewer streams than *streams_max, or that is 0. If the channel is open and
+ * has the server's SETTINGS, it first sets *streams_max to the server's limit. */
 bool channel_has_room(struct channel *c, uint32_t *streams_max);
 /* Marks the channel as replaced by another. Unless it is ready, its streams end as H2_REFUSED. */
 void channel_supersede(struct channel *c);
@@ -29,8 +28,9 @@ void channel_supersede(struct channel *c);
  * Accepts NULL. */
 void channel_release(struct channel *c);
 
-/* Called by the polling thread or its guest (poller_enter), with no lock held. `message` and `end`
- * may still come after stream_drop, so the owner compares the stream with the one it has. */
+/* Called by the polling thread or its guest (poller_enter), without the channel's mutex. `message`
+ * and `end` may still come after stream_drop, so the owner compares the stream with the one it
+ * has. */
 struct stream_calls {
     const char *method;
     bool for_any_cell;       /* the call names no cell and no epoch */
@@ -48,10 +48,11 @@ struct stream *stream_open(struct channel *c, const struct stream_calls *calls, 
 void stream_send(struct stream *s, struct slice bytes);
 /* True if the stream's channel uses a UNIX socket, or is not connected. */
 bool stream_is_local(struct stream *s);
-/* Returns when the stream's channel last heard from the server. */
+/* Returns when the stream's channel last heard from the server. Until it has, this is the time of
+ * the connect, or 0 before the connect. */
 int64_t stream_heard_ns(struct stream *s);
-/* When large messages last advanced on a stream's connection; each is 0 if none has. Small
- * messages, pings and the acknowledgements of KeepAlives do not count. */
+/* When large messages last advanced on a stream's connection; each is 0 if none has. An incoming
+ * message counts if it arrives in several parts. For outgoing ones, see H2_TRANSFER_BYTES. */
 struct stream_transfers {
     int64_t own_ns;    /* a message that arrives on this stream */
     int64_t upload_ns; /* a message that is being sent, on any stream */
@@ -67,8 +68,9 @@ unsigned stream_cause(const struct stream *s);
 /* Returns the gRPC status that the server sent, or 0. Call it in the `end` callback. */
 int stream_status(const struct stream *s);
 enum route_reach stream_reach(struct stream *s);
-/* True if it is certain that no server of the cell has acted on the stream, which must have
- * ended. */
+/* True if the server has sent no SETTINGS, or has ended the stream with UNIMPLEMENTED or
+ * FAILED_PRECONDITION. No server of the cell has then acted on it, unless it has `is_early`. The
+ * stream must have ended. */
 bool stream_was_declined(struct stream *s);
 /* True if the stream's channel has ever received the server's HTTP/2 SETTINGS. */
 bool stream_has_server(struct stream *s);

@@ -2,8 +2,8 @@
  *
  * The child of a fork closes its copies before fork() returns. So it cannot change the parent's
  * epoll set or keep the parent's connections open, and it never closes a number that the
- * application has reused. New descriptors are non-blocking, close on exec, and are never 0, 1 or 2,
- * to which a daemon may still print. */
+ * application has reused. New descriptors close on exec, and are never 0, 1 or 2, to which a daemon
+ * may still print. All but pidfds are non-blocking. */
 #ifndef LIBCOORD_DESCRIPTOR_H
 #define LIBCOORD_DESCRIPTOR_H
 

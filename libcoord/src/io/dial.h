@@ -1,6 +1,6 @@
-/* dial.h - connects to one server: by its UNIX socket if it is on this machine, else by its
- * addresses, with a further attempt every 250 ms until one succeeds (RFC 8305). Only the polling
- * thread uses it. */
+/* dial.h - connects to one server. It tries the endpoint's local UNIX socket, if there is one, and
+ * then each address once. The next attempt begins after 250 ms, or when all earlier ones have
+ * failed (RFC 8305). Only the polling thread uses it. */
 #ifndef LIBCOORD_DIAL_H
 #define LIBCOORD_DIAL_H
 

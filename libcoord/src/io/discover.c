@@ -1,5 +1,5 @@
-/* discover.c - a new client finds its cell: it asks its endpoints for their status until one
- * names the cell and its members. Until then the client's sessions and calls wait.
+/* discover.c - a new client finds its cell: it asks its endpoints for their status until one names
+ * the cell and its members. Until then the client's sessions, and its calls to that cell, wait.
  *
  * If the certificates are of a Byzantine cell, that answer only starts a status poll. */
 #include <stdio.h>
@@ -15,9 +15,9 @@
 enum {
     ASK_WAIT_MS = 2000, /* the wait for one server in the first round */
     ASK_WAIT_MS_MAX = 4000,
-    PAUSE_MS_MIN = 100, /* the shortest pause between two rounds */
+    PAUSE_MS_MIN = 100, /* the shortest pause between rounds, unless is_refused */
     PAUSE_MS_MAX = 1000,
-    PAUSE_PART = 30,      /* the pause is this fraction (1/30) of the time since the start */
+    PAUSE_PART = 30,      /* between its bounds, the pause is 1/30 of the time so far */
     DISTANT_MS = 250,     /* after a slower first answer, the round trip time is measured */
     FORWARDING_LEVEL = 6, /* from this feature level on, all members forward */
     /* An endpoint may be a load balancer, and only some of its servers may refuse this client or
@@ -32,7 +32,7 @@ struct discovery {
     struct unary_search search;
     struct unary_found found, again;
     int64_t start_ns, asked_ns, redialled_ns;
-    uint64_t refusals_count; /* refused calls in all rounds, for any reason */
+    uint64_t refusals_count; /* the sum of found.turned_away_count over the failed rounds */
     bool knows_cell, measures;
     bool redials; /* a server that turns this round's call away gets a new connection */
 };
@@ -122,7 +122,7 @@ static void on_measured(void *context)
 {
     struct discovery *d = context;
     int64_t took_ms = (now_ns() - d->asked_ns) / NS_PER_MS;
-    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* otherwise this process was paused */
+    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* longer: this process was paused */
         d->client->round_trip_ms = (uint32_t)took_ms;
     coord__v1__answer__free_unpacked(d->again.answer, NULL);
     finish(d);
@@ -130,8 +130,8 @@ static void on_measured(void *context)
 
 static void begin_round(void *context);
 
-/* True if most endpoints have refused the client, so that waiting does not help. That does not hold
- * while a host name has another address to try. */
+/* True if discovery should give up, because more than half of the given endpoints have refused the
+ * client. It is false without a deadline, and while a host name has another address to try. */
 static bool is_refused(const struct discovery *d, uint32_t refusals_count)
 {
     struct coord_client *c = d->client;

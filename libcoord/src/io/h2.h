@@ -9,20 +9,20 @@
 #include "libcoord/src/io/response.h"
 
 enum { H2_METADATA_MAX = 8 }; /* metadata entries of one call */
-/* KeepAlives never add up to this many bytes, so this amount shows that a large message is in
- * transit. */
+/* This many bytes in a socket's send queue, or in one WINDOW_UPDATE, are taken as a sign that a
+ * large message is being sent. */
 enum { H2_TRANSFER_BYTES = 4096 };
 
-/* A server closes a connection that has 272 MiB in unfinished messages. So while the partly sent
- * messages total this size, further messages wait for their turn, unless they are small. The bound
- * is as high as possible, so that ordinary load never waits. */
+/* A server closes a connection that has more than 272 MiB in unfinished messages. So while the
+ * partly sent messages total this size, further messages wait for their turn, unless they are small
+ * or urgent. The bound is high, so that ordinary load does not wait. */
 enum { H2_BEGUN_BYTES_MAX = 256 * 1024 * 1024 };
 
 enum h2_outcome {
     H2_OK,
     H2_FAILED,
     H2_REFUSED,         /* the server did nothing, as after a GOAWAY: safe to send again */
-    H2_UNAUTHENTICATED, /* one side does not accept the other's certificate, or its absence */
+    H2_UNAUTHENTICATED, /* the gRPC status of that name, or a lasting TLS failure */
     H2_UNIMPLEMENTED,   /* the server does not know the method */
 };
 
@@ -42,13 +42,13 @@ struct h2_call {
     int32_t id;            /* 0 until it has a stream */
     struct list waits;     /* in h2.waiting while id is 0; later in h2.held, or in no list */
     struct avl_node by_id; /* in h2.open, once it has a stream */
-    struct list queue;     /* its unsent messages; bounded by what the session keeps outstanding */
+    struct list queue;     /* its messages that are not completely sent */
     size_t sent_bytes;     /* the bytes already sent of the first message in `queue` */
     size_t begun_bytes;    /* its part of h2.begun_bytes */
     bool deferred;         /* nghttp2 found the queue empty */
     bool widened;          /* its window was raised for a large message */
-    unsigned cause;        /* set once the server has ended the call (cause.h) */
-    int status;            /* the gRPC status, set together with `cause` */
+    unsigned cause;        /* the cause (cause.h) of its failure, or 0; set at its end */
+    int status;            /* the gRPC status, once the server has ended the call */
     struct response response;
     int64_t transfer_ns; /* when a part of a message last arrived, and not all of it; or 0 */
 };
@@ -69,7 +69,7 @@ struct h2 {
     struct avl open;      /* calls with a stream (struct h2_call), by id */
     uint32_t calls_count; /* in `waiting` and `open` together */
     struct list held;     /* open calls that wait because of H2_BEGUN_BYTES_MAX */
-    size_t begun_bytes;   /* the total size of the messages that may be sent now */
+    size_t begun_bytes;   /* the bytes that count against H2_BEGUN_BYTES_MAX */
     int64_t input_ns;     /* the caller sets it before h2_input */
     /* The latest transfer_ns of any call, or when the server last took many bytes. */
     int64_t transfer_ns;

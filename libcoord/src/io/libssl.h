@@ -46,9 +46,10 @@ const char *libssl_load(void);
 void libssl_enter(void);
 void libssl_leave(void);
 
-/* True if the process is exiting; call it after libssl_enter. OpenSSL may then have freed its
- * global state, so nothing may be created or freed. Established connections have their ciphers and
- * go on, so that the application's exit handlers can close sessions. */
+/* True if the process is exiting, and OpenSSL's exit handler may run; call it after libssl_enter.
+ * OpenSSL may then have freed its global state, so nothing may be created or freed. Established
+ * connections have their ciphers and go on, so that the application's exit handlers can close
+ * sessions. */
 bool libssl_is_exiting(void);
 #define LIBSSL_EXITING "no new TLS connection: the process is exiting"
 
