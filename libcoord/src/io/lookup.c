@@ -12,7 +12,7 @@
 
 enum {
     REFRESH_MS = 1000,  /* the least time between two lookups of a name */
-    FORK_WAIT_MS = 200, /* a lookup older than this is waiting for the network, and holds no lock */
+    FORK_WAIT_MS = 200, /* an older lookup is assumed to wait for the network, with no lock held */
 };
 
 struct lookup {

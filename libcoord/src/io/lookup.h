@@ -28,7 +28,7 @@ void lookup_free(struct lookup *l);
 /* Starts a lookup, unless one is running or has just ended. */
 void lookup_refresh(struct lookup *l);
 /* Writes the known addresses, and returns whether a lookup is running. Addresses that have failed
- * come last, in the order of their failures: they may be different servers. */
+ * come last, in the order of their failures, so that the next attempt may reach another server. */
 bool lookup_read(struct lookup *l, struct lookup_result *ret);
 void lookup_note_attempt(struct lookup *l, const struct socket_address *a, bool connected);
 /* Marks the address of the latest connection as failed, so that it is tried last. Accepts NULL. */

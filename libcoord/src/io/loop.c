@@ -21,7 +21,8 @@ static bool is_still_readable(const struct poller *p)
 
 /* True if the descriptor should stay readable. A renewal after a change of leader takes several
  * round trips, and an application that pauses would add one pause to each. So after a pause, the
- * descriptor stays readable until all leases are renewed, for a time in proportion to the pause. */
+ * descriptor stays readable while a renewal or discovery is under way, but for at most
+ * HURRY_FACTOR times the pause, and at most HURRY_MS_MAX. */
 static bool hurries(struct coord_client *c)
 {
     enum { PAUSE_MS_MIN = 200, HURRY_FACTOR = 2, HURRY_MS_MAX = 3000 };

@@ -29,8 +29,8 @@ static void on_wake(struct source *source, uint32_t events)
     run_signalled(container_of(source, struct poller, wake));
 }
 
-/* Timers fire only after the sockets of the same poll were read. So an answer that arrived while
- * the process was paused does not time out. */
+/* Timers fire only after the sockets of the same poll were read, so that their answers are seen
+ * before any timeout. This matters after a pause of the process. */
 static void on_clock(struct source *source, uint32_t events)
 {
     (void)events;

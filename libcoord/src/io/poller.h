@@ -1,8 +1,9 @@
 /* poller.h - one epoll set with sockets, timers and a queue of tasks.
  *
  * One thread at a time, the polling thread, calls poller_poll and then poller_step until it returns
- * false. A step is small: one socket read, one message, one task. No lock is held and nothing is on
- * the stack between steps, so callbacks run there, and another thread can take over. */
+ * false. A step is small: it handles one epoll event, one task or a bounded number of timers. No
+ * lock is held and nothing is on the stack between steps, so callbacks run there, and another
+ * thread can take over. */
 #ifndef LIBCOORD_POLLER_H
 #define LIBCOORD_POLLER_H
 
@@ -42,7 +43,7 @@ struct poller {
     pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
     atomic_bool asleep;          /* the polling thread is in epoll_wait, with nothing to do */
 
-    /* These fields belong to the polling thread. */
+    /* These fields belong to the polling thread, except between poller_enter and poller_leave. */
     struct list running; /* tasks that run before the next event */
     bool posted_due; /* `posted` is taken once per event, so that tasks cannot starve the sockets */
     bool timers_due;
@@ -73,11 +74,11 @@ void poller_modify(struct poller *p, struct source *source, uint32_t events);
 bool poller_is_current(const struct poller *p);
 
 /* Returns true if the polling thread sleeps, and then keeps it from going on until poller_leave.
- * Meanwhile this thread may use `scratch` and poller_defer, but must not remove a source. No lock
- * may be held. */
+ * Meanwhile this thread may use `scratch` and poller_defer, but must not remove a source. Call it
+ * with no lock held. */
 bool poller_enter(struct poller *p);
 /* Runs the deferred tasks, and lets the polling thread go on. If that thread was woken, leaves the
- * rest to it and returns false. It runs the callbacks of one message before the next, so that
+ * rest to it and returns false. The polling thread can run callbacks between two tasks, so that
  * events do not pile up. */
 bool poller_leave(struct poller *p);
 

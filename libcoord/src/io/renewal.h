@@ -4,8 +4,8 @@
 
 #include <coord/coord.h>
 
-/* Returns whether the session has asked for a renewal in vain, and then coord_error_detail() says
- * why. A process that has just woken from a pause has not asked yet. It sends nothing. */
+/* Returns whether the session has waited more than half a second for a connection or for the answer
+ * to a KeepAlive. If so, coord_error_detail() says why. This function sends nothing. */
 bool session_renewal_has_failed(coord_session *s);
 
 #endif

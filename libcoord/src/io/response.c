@@ -24,7 +24,7 @@ void response_release(struct response *r)
     *r = (struct response){0};
 }
 
-/* Parses a status code. Returns -1 if the text is not a number. */
+/* Parses a status code. Returns -1 unless the text is one to three digits. */
 static int status_of(struct slice text)
 {
     int status = 0;

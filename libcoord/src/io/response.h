@@ -34,7 +34,8 @@ bool response_take(struct response *r, struct buffer *ret);
 /* Returns true if the call succeeded, and else writes the reason to `why`. Call it when the server
  * has ended the stream. */
 bool response_end(const struct response *r, char why[DETAIL_BYTES]);
-/* Returns the cause (cause.h) of the call's failure, or 0. Call it after response_end. */
+/* Returns the cause (cause.h) of the call's failure, or 0. Call it when the server has ended the
+ * stream. */
 unsigned response_cause(const struct response *r);
 
 #endif

@@ -1,8 +1,8 @@
 /* timer.h - clocks, and one-shot timers that share a timerfd.
  *
- * Timers use now_ns: after a suspend they fire at once, and sessions learn without delay
- * that they may have expired. A time daemon can delay one by a ninth of its wait
- * (lease_clock_timeout). Any thread may set or cancel one; the polling thread fires them. */
+ * Timers use now_ns, which counts a suspend. So overdue timers fire on resume, and sessions learn
+ * without delay that they may have expired. A time daemon can delay a timer by about a ninth of its
+ * wait (lease_clock_timeout). Any thread may set or cancel one; the polling thread fires them. */
 #ifndef LIBCOORD_TIMER_H
 #define LIBCOORD_TIMER_H
 
@@ -20,7 +20,7 @@ int64_t monotonic_ns(void);
 struct timers {
     pthread_mutex_t mutex;
     int fd;             /* a timerfd; borrowed from the poller */
-    struct avl by_time; /* the timers that are set (struct timer) */
+    struct avl by_time; /* the timers that are set and not urgent (struct timer) */
     struct avl urgent;  /* the urgent timers that are set */
     bool postponed;     /* set by timers_postpone; polling thread only */
     int64_t late_ns;    /* the longest delay of a timer; the polling thread owns and resets it */

@@ -31,7 +31,7 @@ struct file {
 
 struct file_set {
     struct file files[TLS_FILES_COUNT];
-    SSL_CTX *context; /* owned; has all files except the key */
+    SSL_CTX *context; /* owned; has all files except the key and the pins */
 };
 
 struct tls_folder {
@@ -265,8 +265,8 @@ static bool refresh(struct tls_folder *f)
 
 /* ---- connections ---- */
 
-/* Gives OpenSSL the key for a handshake. If a later connection has loaded renewed files meanwhile,
- * this handshake fails and is tried again. */
+/* Gives OpenSSL the key for a handshake. If a later connection has loaded a different key
+ * meanwhile, this handshake fails. */
 static int on_certificate_request(SSL *ssl, void *context)
 {
     const struct file *file = &((struct tls_folder *)context)->current.files[TLS_FILE_KEY];

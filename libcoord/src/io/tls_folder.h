@@ -1,11 +1,11 @@
-/* tls_folder.h - a client's TLS files: ca.pem, cert.pem, key.pem and optionally crl.pem and
+/* tls_folder.h - a client's TLS files: ca.pem, and optionally cert.pem with key.pem, crl.pem and
  * pins.pem.
  *
  * They are read for each connection. While they are unusable, as in the middle of a renewal, the
  * last usable set stays in force. The key is kept in pages that core files and child processes do
  * not get; OpenSSL has it only to check it, and to sign a handshake.
  *
- * Between open and free only the polling thread uses a folder. */
+ * Only the polling thread may call tls_folder_connect and tls_folder_pins. */
 #ifndef LIBCOORD_TLS_FOLDER_H
 #define LIBCOORD_TLS_FOLDER_H
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Information older than this is not reported. It is longer than a session waits for one silent
+/* Information older than this is not reported. It exceeds a session's usual wait for one silent
  * server. */
 enum { RECENT_MS = CLIENT_SESSION_BEGIN_TIMEOUT_MAX_MS + 2000 };
 

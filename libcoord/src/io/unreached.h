@@ -16,12 +16,13 @@ void unreached_note_refusal(struct conn *c, const char *why);
 /* Writes the last refusal because of a certificate to `ret`, or else the last one by a limit on
  * connections. Returns false if neither is recent. */
 bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES]);
-/* Records as a failure that the server answered from an earlier epoch, as only one of 0.1.0 does.
- * Writes the reason to `ret`. */
+/* Records as a failure that the server answered from an earlier epoch, and writes the reason to
+ * `ret`. The reason assumes that the server is in epoch 1. */
 void unreached_note_outdated(struct conn *c, char ret[DETAIL_BYTES]);
 /* True if a recent failure of this server is known. */
 bool unreached_has_failure(const struct conn *c);
-/* Writes why this server failed last, and returns the cause. Accepts NULL. */
+/* Writes why this server failed last, and returns the cause. The reason is NO_ANSWER if no recent
+ * failure is known, or if `c` is NULL. */
 unsigned unreached_last_failure(const struct conn *c, char ret[DETAIL_BYTES]);
 /* Writes why no leader answered; `last_failure` may be "". */
 void unreached_explain(struct coord_client *client, const char *last_failure,

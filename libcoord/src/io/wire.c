@@ -15,7 +15,7 @@
 #include "libcoord/src/io/reason.h"
 #include "libcoord/src/io/uncancellable.h"
 
-enum { AWAIT_US = 2000 }; /* the kernel rounds it up to a tick; a cancel is noticed afterwards */
+enum { AWAIT_US = 2000 }; /* wire_await's timeout, which the kernel rounds up to a tick */
 
 /* Shuts the socket down, so that `ready` is called and wire_read fails. */
 static void hang_up(struct wire *w)

@@ -15,7 +15,7 @@ struct wire {
     bool full;         /* the last write was short: `ready` is also called when there is room */
     bool lent;         /* `ready` is not called for input */
     bool has_borrower; /* set until wire_return, even after a recall */
-    /* The bytes that the peer had acknowledged at the last wire_upload_age_ms. */
+    /* The bytes that the peer had acknowledged when wire_upload_age_ms last returned an age. */
     uint64_t acked_bytes;
     unsigned cause; /* the cause (cause.h) of wire_read's failure, unless `tls` has failed */
 };
@@ -24,15 +24,15 @@ struct wire {
  * errno value; call wire_close in either case. */
 int wire_open(struct wire *w, struct poller *poller, int fd, struct tls *tls,
               void (*ready)(struct source *source, uint32_t events));
-/* Reads from the socket; call it from each `ready`. Returns NULL, or why the stream has ended,
- * which is valid until wire_release. Either way it may set *ret to bytes that are valid during this
- * step of the poller. */
+/* Reads from the socket; call it from each `ready` unless the wire is lent. Returns NULL, or why
+ * the stream has ended, which is valid until wire_release. Either way it may set *ret to bytes that
+ * are valid during this step of the poller. */
 const char *wire_read(struct wire *w, uint32_t events, struct slice *ret);
 /* Writes without blocking, and returns how many bytes were taken. wire_read reports a failure,
  * after the peer's last bytes. */
 size_t wire_write(struct wire *w, struct slice bytes);
 /* Returns how long ago the peer last acknowledged bytes, if `queued_bytes` or more are still in the
- * socket, and some have left it since the last call. Otherwise returns -1. */
+ * socket, and some have left it since this function last returned an age. Otherwise returns -1. */
 int64_t wire_upload_age_ms(struct wire *w, int queued_bytes);
 /* Stops polling a plain wire for input, so that another thread can wait for it. That thread must
  * call wire_return. */

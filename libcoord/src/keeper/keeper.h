@@ -76,7 +76,8 @@ int64_t keeper_next_pause_ms(int64_t *pause_ms);
 
 /* ---- loan.c ---- */
 
-/* Interrupts a session, and refuses its later claims and sleeps for good. `s` may be NULL. */
+/* Interrupts a session. Its later calls with `obeys_stop` (claims and sleeps) are refused, even
+ * after coord_session_resume. `s` may be NULL. */
 void keeper_stop_session(coord_session *s);
 /* Checks that the calling thread may wait for the keeper. */
 coord_error keeper_check(const coord_keeper *k);
@@ -94,7 +95,7 @@ int64_t keeper_farewell_ms(const coord_keeper *k);
 
 /* ---- loss.c; `e` is the result of work that began at `term_began_ns` under `lock` ---- */
 
-/* Returns whether an outage or the end of the session has caused `e`. It may ask the cell. */
+/* Returns whether `e` counts as a loss of the leadership. It may ask the cell. */
 bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int64_t term_began_ns);
 /* Returns whether `e` is the result of a write that was cancelled on its way. */
 bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_began_ns);
@@ -105,10 +106,10 @@ bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_be
 void keeper_close_session(coord_keeper *k, coord_session *s);
 /* Continues a close that has waited for the last loan. */
 void keeper_loans_ended(coord_keeper *k);
-/* Queues the report of a failure that is retried. `detail` must not be the thread's own. */
+/* Queues the report of a failure that is retried. Does nothing if reports are not wanted, one is
+ * queued already, or the keeper is closed. `detail` must not be coord_error_detail(). */
 void keeper_report(coord_keeper *k, coord_error error, const char *detail);
-/* Queues the report of a failed call on `path` that is retried. `detail` may be the thread's
- * own. */
+/* Calls keeper_report with `path` before the detail. `detail` may be coord_error_detail(). */
 void keeper_report_path(coord_keeper *k, coord_error error, const char *path, const char *detail);
 /* Has all tasks set themselves up in the current session. */
 void keeper_tasks_move(coord_keeper *k);

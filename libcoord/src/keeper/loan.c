@@ -11,7 +11,7 @@
 
 enum {
     NOTICE_MS = 2000,  /* a waiting thread reports this often that its cell is not found */
-    FAREWELL_MS = 400, /* a resignation and a close together take less than a second */
+    FAREWELL_MS = 400, /* a resignation and a close wait under a second, plus round trips */
 };
 
 int64_t keeper_farewell_ms(const coord_keeper *k)

@@ -6,8 +6,8 @@
 
 #include "libcoord/src/keeper/keeper.h"
 
-/* A cell that answers does so within SILENT_MS and two round trips. It gets less time if it has
- * just left a call unanswered. */
+/* A cell counts as silent if it does not answer within SILENT_MS and two round trips. It gets less
+ * time if it has already been too slow for a call in this term. */
 enum { SILENT_MS = 450, SILENT_AGAIN_MS = 100 };
 
 /* Returns why the session's last unanswered call ended, if it did so during the term. */
@@ -59,5 +59,5 @@ bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int
         return true;
     int64_t asked_ns = now_ns();
     return !cell_answers(lock, why == UNANSWERED_TOO_SLOW ? SILENT_AGAIN_MS : SILENT_MS) ||
-           session_had_outage(s, asked_ns); /* a new leader has answered */
+           session_had_outage(s, asked_ns); /* the answer may be from a new leader */
 }

@@ -35,7 +35,7 @@ static coord_error take_write(coord_task *t, const coord_result *result)
         return result->error;
     t->revision = result->revision;
     t->instance = result->stat.instance;
-    if (t->changed_revision <= t->revision) /* else the node's deletion came before this result */
+    if (t->changed_revision <= t->revision) /* else a newer deletion or RESYNC has arrived */
         keeper_task_set_error(t, COORD_OK, "");
     return COORD_OK;
 }

@@ -4,7 +4,8 @@
  * node, which is called an update, and does so again when an event calls for it. A failed call is
  * repeated after a pause. Nothing else sets a timer, so an idle task never wakes.
  *
- * keeper.mutex guards all fields. The functions here need it, and so do those of a kind.
+ * keeper.mutex guards all fields. The functions of a kind need it, and so do those here except
+ * keeper_task_start.
  *
  * Invariant: a task has at most one call in flight, and keeps its session until that call ends. */
 #ifndef LIBCOORD_KEEPER_TASK_H
@@ -21,7 +22,7 @@ typedef coord_error task_take(coord_task *t, const coord_result *result);
 
 struct task_step {
     task_begin *begin;
-    task_take *take; /* NULL takes the result's error */
+    task_take *take; /* if NULL, the result's error is used */
 };
 
 struct task_kind {
@@ -42,10 +43,10 @@ struct coord_task {
     char detail[DETAIL_BYTES];
 
     const struct task_step *step; /* in flight, or NULL */
-    int64_t pause_ms;             /* after the next failure */
+    int64_t pause_ms;             /* the upper bound of the next random pause */
 
     /* These fields are reset for each session. */
-    coord_session *session;    /* counted; NULL before the first */
+    coord_session *session;    /* counted; NULL if the task has no session */
     coord_watch *watch;        /* owned, or NULL */
     coord_observer *observer;  /* owned, or NULL */
     bool is_due;               /* it needs an update, whatever the two revisions say */
@@ -61,7 +62,7 @@ struct coord_task {
     char *bytes; /* owned: the value to register, or the sequencer that was reported last */
     size_t length;
     bool is_denied; /* the last report was that the election is hidden */
-    bool has_moved; /* it has moved to another session since the last report */
+    bool has_moved; /* the next news of the election is the first from a new session */
 };
 
 /* Checks the arguments, and starts a task with the kind and the kind's fields of `from`. It copies

@@ -25,8 +25,8 @@ struct once_record {
     char host[ONCE_HOST_BYTES];
 };
 
-/* Formats the record in `buffer` and returns the text. A byte of the host that needs an escape
- * becomes '?'. */
+/* Formats the record in `buffer` and returns the text. A byte of the host becomes '?' if it needs
+ * an escape or is not printable ASCII. */
 struct slice once_record_format(const struct once_record *r, char buffer[ONCE_RECORD_BYTES]);
 /* Returns false if the content is neither empty nor a record. */
 bool once_record_parse(struct slice content, struct once_record *ret);

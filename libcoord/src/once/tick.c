@@ -10,10 +10,10 @@
 #include "libcoord/base/timestamp.h"
 
 enum {
-    /* The tolerance is 1/20 period; 72 minutes cover a change of summer time. */
+    /* The tolerance is 1/20 period: 72 minutes for a daily job, enough for summer time. */
     TOLERANCE_PARTS = 20,
-    EARLY_MS_MAX = 1000, /* a timer may fire this long before its tick */
-    SKEW_MS_MIN = 60000, /* a record may lead the clock by this much, or by half a period */
+    EARLY_MS_MAX = 1000, /* a call this early, within the tolerance, gets the coming tick */
+    SKEW_MS_MIN = 60000, /* a recorded call may lead the clock by this, or half a period if more */
 };
 
 static int64_t later(int64_t a, int64_t b)

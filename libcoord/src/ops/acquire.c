@@ -63,7 +63,7 @@ static coord_error hand_out(struct call *c, coord_error e)
 {
     struct coord_lock *lock = c->lock;
     if (e == COORD_OK && !lock->withheld)
-        e = lock_hand_out(lock); /* if this fails, the session has released the lock */
+        e = lock_hand_out(lock); /* if this fails, the session handles the release */
     if (e == COORD_OK) {
         c->result.lock = lock;
         return COORD_OK;

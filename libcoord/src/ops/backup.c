@@ -221,7 +221,7 @@ static coord_error begin_survey(struct call *c, coord_error e)
 /* ---- downloading ---- */
 
 /* Goes on to the next source unless the download is complete. A member that has failed is not asked
- * again. One that is busy with another download is asked until it is free. */
+ * again. One that is busy with another download is asked again in turn, until busy_until_ns. */
 static coord_error source_ended(struct call *c, coord_error e)
 {
     struct download *d = c->state;

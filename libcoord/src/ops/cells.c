@@ -1,7 +1,7 @@
 /* cells.c - lists the cells that the servers host.
  *
  * The endpoints are asked at once, and then the servers that their answers name. A server up to
- * 0.2.0 does not know the request, so a last round asks such servers for the status of their one
+ * 0.2.0 does not know the request, so a later round asks such servers for the status of their one
  * cell. */
 #include <stdlib.h>
 #include <string.h>

@@ -31,7 +31,7 @@ struct download {
     struct address_list addresses;
     struct backup_source sources[CLIENT_SESSION_ADDRESSES_MAX];
     uint32_t sources_count;
-    uint64_t epoch;               /* of the sources; 0: the first */
+    uint64_t epoch;               /* the sources' epoch; 0 stands for the first epoch */
     uint32_t asked_count, rounds; /* of the survey */
     uint32_t current;             /* index of the source in use */
     uint32_t failed_count, old_count;

@@ -20,7 +20,7 @@ struct folder_nodes {
     coord_child *children; /* owned; sorted bytewise by name */
     size_t count, capacity;
     size_t no_content_count, no_stat_count;
-    size_t children_bytes; /* as a server counts them against the limit of a listing */
+    size_t children_bytes; /* about what a server counts against the limit of a listing */
     size_t prefix_length;  /* of a child's path before its name */
     uint64_t revision;
 };
@@ -34,7 +34,7 @@ void folder_nodes_load(struct folder_nodes *n, const char *path, coord_result *r
 /* Applies the change, and may move c->node into the nodes. Returns false if the change contradicts
  * them. */
 bool folder_nodes_apply(struct folder_nodes *n, struct folder_change *c);
-/* Returns whether a server would refuse to list the nodes. */
+/* Estimates whether a server would refuse to list the nodes because of their number or size. */
 bool folder_nodes_are_too_large(const struct folder_nodes *n);
 void folder_nodes_release(struct folder_nodes *n);
 
