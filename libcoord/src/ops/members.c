@@ -149,8 +149,8 @@ static void encode(struct inquiry *q, const coord_member_change *r)
 
 /* ---- the answer ---- */
 
-/* Returns a join token with the addresses of the members that answer the leader, or NULL if the
- * status is incomplete. The caller frees it. */
+/* Returns a join token with addresses of the leader and of the members that answer it, or NULL if
+ * the status is incomplete. The caller frees it. */
 static char *token_new(const struct inquiry *q, const Coord__V1__MemberStatus *from)
 {
     struct join_token token = {.epoch = from->epoch, .id = from->invited};
@@ -293,7 +293,7 @@ static coord_error probe(struct call *c, coord_error e)
         e = COORD_ERR_TIMEOUT;
     if (e != COORD_OK)
         return give_up(c, e);
-    if (!client_has_cell(c->client)) /* any request waits until the cell is known */
+    if (!client_has_cell(c->client)) /* this request waits until the cell is known */
         return call_ask_first(c, unary_status_request(), (struct unary_search){0}, cell_awaited);
     return client_kind(c->client)->members(c, q->changes ? &q->admin : NULL,
                                            q->has_key ? q->key : NULL, q->address);

@@ -1,5 +1,5 @@
 /* ops.h - the parts of operations that other operations use. Functions that take a `struct call`
- * can wait (api/call.h), and leave their outcome in c->result. */
+ * and return a coord_error can wait (api/call.h), and leave their results in c->result. */
 #ifndef LIBCOORD_OPS_H
 #define LIBCOORD_OPS_H
 
@@ -25,7 +25,8 @@ call_take take_any_stat; /* accepts an answer without a stat */
 call_take take_content;
 void content_take(coord_result *r, const Coord__V1__Content *content);
 
-/* These act on c->node if it is set, else on c->path. */
+/* Returns the path of c->node if it is set, else c->path. op_get, op_stat, op_put and op_create act
+ * on that path. */
 char *op_path(const struct call *c);
 coord_error op_read(struct call *c, Coord__V1__Read *read, coord_freshness freshness,
                     call_take *take);
@@ -58,7 +59,8 @@ coord_error op_step_down(struct call *c, uint32_t to);
 coord_error op_members(struct call *c, const Coord__V1__Admin *change, const uint8_t *key,
                        const char *address);
 coord_error op_backup(struct call *c);
-/* Sends the request to the leader. Unless it `writes`, it is sent again if no answer comes. */
+/* Sends the request to the leader, with retries. If it `writes`, it is sent again only if it has
+ * certainly not been applied. */
 coord_error op_ask_leader(struct call *c, const Coord__V1__ExecuteRequest *request, bool writes);
 /* Sends a read to any server (stale.c). Uses c->state. */
 coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *take);
@@ -83,7 +85,7 @@ struct lock_wish {
     uint32_t permits; /* if not 0, c->node is the call's own and gets the granted permit's path */
     bool in_turn;     /* do not overtake those who wait for a permit */
     bool elects;
-    bool withheld; /* the caller calls lock_hand_out; until then a revoked lock is released */
+    bool withheld;        /* lock_acquire leaves lock_hand_out to its caller */
     struct slice content; /* an election's value, which is written with the grant */
 };
 coord_error lock_options_check(const coord_lock_options *options);
@@ -128,8 +130,9 @@ coord_error op_campaign(struct call *c, coord_session *session, const char *path
 struct coord_lock *election_into_lock(struct coord_election *election);
 /* Marks the lock as the application's; COORD_ERR_NOT_HELD if it was revoked meanwhile. */
 coord_error lock_hand_out(struct coord_lock *lock);
-/* Call these before and after the holder deletes the node. In between, the lock does not count as
- * held. */
+/* lock_doubt makes coord_lock_safe_ms return 0 for the lock. Call it before the holder's Delete or
+ * Keep. After a Delete, lock_doubt_over undoes that, unless the node is gone or the outcome is
+ * unknown. */
 void lock_doubt(struct coord_session *s, uint64_t handle);
 void lock_doubt_over(struct coord_session *s, uint64_t handle, coord_error outcome);
 char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64_t generation,
@@ -141,7 +144,7 @@ char *sequencer_text(const char *cell, uint64_t instance, bool exclusive, uint64
 struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_callback *callback,
                               void *context);
 coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision);
-/* Makes sure that the callback runs, if only with a DISPATCH_EVENT_BEGIN. */
+/* Queues a DISPATCH_EVENT_BEGIN, so that the callback runs. Does nothing in a closed session. */
 void watch_prompt(struct coord_watch *w);
 /* Does the same within a step of the session, which wakes the callback queue afterwards. */
 void watch_queue_prompt(struct coord_watch *w);

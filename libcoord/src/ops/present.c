@@ -1,5 +1,5 @@
 /* present.c - COORD_WATCH_PRESENT: a watch that reports the current state first, and again after
- * each RESYNC.
+ * a RESYNC.
  *
  * The state is read, and the watch starts at its revision. It is delivered from the watch's own
  * callback, ahead of the next event. Once the watch is registered, only callbacks of the client
@@ -15,7 +15,7 @@ struct present {
     void *context;
     coord_result state; /* owned; revision 0: there is no state to deliver */
     uint64_t shown;     /* the revision of the last state delivered */
-    uint64_t seen;      /* the highest revision of an event */
+    uint64_t seen;      /* the highest revision of an event that was delivered */
     bool resynced;      /* a RESYNC has come since the last read began */
     bool reading;
 };

@@ -1,8 +1,8 @@
-/* sessionless.c - sends the requests of a handle without a session to the leader, one by one.
+/* sessionless.c - sends each request of a handle without a session to the leader separately.
  *
  * A request finds the leader as a session's Open does: search/leader_search.h chooses the servers
- * and the pauses, and search/route.h the route to each. A lookout ends the wait for a silent
- * leader. The client remembers the leader for later requests and sessions.
+ * and the pauses, and search/route.h the route to each. A lookout ends a read's wait for a
+ * silent leader. The client remembers the leader for later requests and sessions.
  *
  * A read can be repeated, so it may be sent to any server. A write follows a status request that
  * has found the leader, and is sent again only if it has certainly not been applied. */
@@ -17,7 +17,7 @@
 
 enum {
     TRANSFER_MS_MAX = 60000,
-    /* The time for which a session, too, stays with a leader that leaves its calls unanswered. */
+    /* About the time for which a session with the default lease stays with a silent leader. */
     LEADER_SILENCE_MS = CLIENT_SESSION_PROBE_MS + CLIENT_SESSION_BEAT_TIMEOUT_MS,
     /* A load balancer may pass each call to the next server. A write is sent to it at most this
      * many times, and then the leader is searched again. */
@@ -29,10 +29,10 @@ struct sessionless {
     bool asks_status; /* the present attempt is a status request */
     uint32_t sends_left;
     struct prng prng;
-    uint64_t term; /* the term in the last news of a leader that the search followed */
+    uint64_t term; /* the latest term that this request has seen */
     struct leader_search search;
     /* These make up the error if the deadline passes. */
-    char why[DETAIL_BYTES];     /* why the last silent server gave no answer */
+    char why[DETAIL_BYTES];     /* why the last unanswered attempt failed */
     char refusal[DETAIL_BYTES]; /* the message of the last server that put the request off */
     coord_error refused_with;
     int64_t refused_ns;
@@ -66,9 +66,9 @@ static coord_error give_up(const struct call *c)
     return fail(COORD_ERR_TIMEOUT, "%s", detail);
 }
 
-/* Sends a request to the server that the search has chosen. A short-lived client waits for a large
- * answer on a slow link while bytes arrive. Other clients also keep the usual limit, because the
- * traffic of their sessions could hide a lost call. */
+/* Sends a request to the server that the search has chosen. While bytes arrive, a short-lived
+ * client waits up to TRANSFER_MS_MAX for the answer. Other clients do not wait that long, because
+ * the traffic of their sessions could hide a lost call. */
 static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *request,
                                int64_t silence_ms)
 {
@@ -211,8 +211,8 @@ static coord_error status_answered(struct call *c, const struct route *route,
     return is_overdue(c) ? give_up(c) : send_request(c, true);
 }
 
-/* Retries a request that the cell has put off without acting on it, because it is overloaded or
- * waits after a recovery. */
+/* Retries a request that the cell has put off without acting on it, for example because it is
+ * overloaded or waits after a recovery. */
 static coord_error put_off(struct call *c, const Coord__V1__Answer *a)
 {
     struct sessionless *q = c->sessionless;

@@ -1,9 +1,10 @@
 /* step_down.c - transfers the cell's leadership.
  *
- * A hand-over is not idempotent, so it is sent to one leader only. If that leader gives no verdict
- * and a wanted member leads afterwards, the request is fulfilled. A leader that has lost contact
- * with its majority refuses without acting, and is asked again until the deadline. A leader that
- * wins the election after its own hand-over is asked again too. */
+ * A hand-over is not idempotent, so no second leader is asked while the first may have acted on
+ * it. If that leader gives no verdict and a wanted member leads afterwards, the request is
+ * fulfilled. A leader that has lost contact with its majority refuses without acting, and is asked
+ * again until the deadline. If the caller names no successor, a leader that wins the election after
+ * its own hand-over is asked again too. */
 #include <stdio.h>
 #include <string.h>
 
@@ -14,14 +15,14 @@
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
-    HEIR_TRIES_MAX = 40, /* a member that has just started gets two seconds; then UNAVAILABLE */
+    HEIR_TRIES_MAX = 40, /* refusals of the successor; it gets about 2 s to become ready */
     HAND_OVERS_MAX = 3,  /* if the same member still leads after these: UNAVAILABLE */
 };
 
 struct hand_over {
     uint32_t to;
     uint32_t asked;   /* the member that may have acted on the request */
-    bool repeated;    /* that member was asked more than once */
+    bool repeated;    /* that member was asked again after a request without a verdict */
     uint32_t refuser; /* the last member that certainly did not act on it */
     bool confirmed;   /* `asked` has stepped down, and the successor is not known yet */
     uint32_t hand_overs_count, heir_tries_count;
@@ -132,8 +133,8 @@ static coord_error leader_found(struct call *c, const Coord__V1__MemberStatus *s
     if (h->hand_overs_count == HAND_OVERS_MAX)
         return fail(COORD_ERR_UNAVAILABLE, "member %u stepped down, but was elected again", leader);
     Coord__V1__StepDown m = COORD__V1__STEP_DOWN__INIT;
-    /* Either the refuser or this member led when the call began, so the successor is a third
-     * voter. */
+    /* The caller may have meant the refuser or this member, so ask for a third voter as the
+     * successor. */
     m.to = h->to == 0 && h->refuser != 0 && leader != h->refuser ? third_voter(status, h->refuser)
                                                                  : h->to;
     h->repeated = h->asked != 0 && !h->confirmed;
@@ -165,7 +166,7 @@ static coord_error probed(struct call *c, coord_error e)
         h->has_peers = a->member->n_members > 1;
         if (strcmp(a->member->role, "leader") == 0 && a->member->id != 0)
             return leader_found(c, a->member);
-        if (h->confirmed && a->member->id == h->asked) /* another member may be silent */
+        if (h->confirmed && a->member->id == h->asked) /* ask it again: others may be silent */
             return a->member->leader != 0 ? COORD_OK : try_again(c);
         struct remote *asked = remote_of(conn_get(c->client, h->address));
         (void)search_enter(c->client);

@@ -1,7 +1,8 @@
 /* lock_all.c - several locks at once.
  *
- * Every caller acquires its paths in bytewise order, so no cycle of waits can form. The locks are
- * withheld until the last one is granted; then they are chained into one coord_lock. */
+ * Each call acquires its paths in bytewise order, so calls in progress do not wait for each other
+ * in a cycle. The locks are withheld until the last one is granted; then they are chained into one
+ * coord_lock. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* once.c - runs a scheduled job: reads its record under the lock, and writes it after the work.
  * once/tick.h has the rule.
  *
- * Invariant: the record is written only under the sequencer of its own node's exclusive lock. Each
- * write raises the recorded tick. */
+ * Invariant: the record is written only under the sequencer of its own node's exclusive lock. A new
+ * record has a later tick than the one that was read just before. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

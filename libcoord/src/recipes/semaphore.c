@@ -22,9 +22,9 @@
 
 _Static_assert((int)COORD_SEMAPHORE_LIMIT_MAX == (int)PERMITS_MAX, "one limit");
 
-/* A try waits for the gate, whose holder may be about to take another permit. After this time,
- * doubled for each attempt, it checks again whether one is free. It gives up if no permit was taken
- * during a wait of TRY_GATE_STILL_MS or more. */
+/* A try waits for the gate, whose holder may be about to take another permit. After TRY_GATE_MS,
+ * doubled for each attempt, it checks again whether one is free. It gives up if the number of free
+ * permits has not fallen during a wait of TRY_GATE_STILL_MS or more. */
 enum { TRY_GATE_MS = 100, TRY_GATE_STILL_MS = 1600 };
 enum { NAME_BYTES = 256, PERMIT_PATH_BYTES = 1024 + NAME_BYTES };
 

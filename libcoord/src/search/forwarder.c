@@ -12,7 +12,7 @@ enum {
     PROBE_DOUBLINGS_MAX = 5,
     PROBE_WAIT_MS = 2000,
     MEMBER_WAIT_MS_MIN =
-        10, /* later attempts wait this long, so that a refusal can give its reason */
+        10, /* each attempt waits at least this long, so that a refusal can give its reason */
 };
 
 /* ---- the members' own addresses ---- */
@@ -68,15 +68,16 @@ static bool can_be_forwarded_to(const struct remote *member, enum route_kind kin
     return forwarder_is_used(s) || member == s->named_leader;
 }
 
-/* Returns whether `r` is the client's only endpoint, and accepts streams. The client then stays
- * with it after a failure, because hedges replace a useless connection. */
+/* Returns whether `r` is the only given endpoint, is a proxy that seems to be the only route, and
+ * has had no broken stream since it was last heard. The client then stays with it after a failure,
+ * because hedges replace a useless connection. */
 static bool is_only_balancer(const struct remote *r)
 {
     return r->search->given_count == 1 && forwarder_is_only_route(r) && r->broke_ns <= r->heard_ns;
 }
 
-/* A stream that seeks the leader can try other addresses, so it takes no forwarder that has just
- * failed. */
+/* A stream that seeks the leader can try other addresses, so it falls back on the last forwarder
+ * only if that is the client's only balancer. */
 struct remote *forwarder_choose(struct remote *member, enum route_kind kind)
 {
     struct client_search *s = member->search;
@@ -103,8 +104,8 @@ struct remote *forwarder_remembered(struct remote *member, enum route_kind kind)
     return forwarder_choose(member, kind);
 }
 
-/* After a change of leader, all clients with a lease are forwarded at once. So their first probes
- * get a random delay. */
+/* After a change of leader, many clients with a lease are forwarded at the same time. So their
+ * first probes get a random delay. */
 void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed)
 {
     struct client_search *s = member->search;

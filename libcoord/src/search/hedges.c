@@ -7,7 +7,8 @@
 
 enum {
     HEDGE_MORE_MS = 40, /* each hedge adds this to the time until the next */
-    /* Also the delay of the first hedge, if the members' own addresses may work. */
+    /* The longest hedges_interval_ns, without round trips. It applies from the start if the
+     * members' own addresses may work. */
     HEDGE_MS_MAX = 1000,
 };
 
@@ -18,8 +19,8 @@ int64_t hedges_interval_ns(const struct remote *r)
     return search_timeout_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
 }
 
-/* True if the connection has been silent since somebody began to wait. A forwarder sends its
- * response headers at once, however slow the leader is, so any bytes from it count. */
+/* True if the connection is not ready, or has been silent since somebody began to wait. A forwarder
+ * sends its response headers at once, however slow the leader is, so any bytes from it count. */
 static bool is_silent(const struct remote *r)
 {
     const struct dialled *c = &r->connections[0];

@@ -32,7 +32,7 @@ struct search_order *remote_begin_errand(struct remote *r, enum errand errand);
 void remote_end_errand(struct remote *r, enum errand errand);
 
 /* hedges.c */
-/* Asks for hedges. The first is dialled at `from_ns`. */
+/* Asks for hedges. The first is due at `from_ns`, unless it was already due earlier. */
 void hedges_want(struct remote *r, int64_t from_ns);
 /* Asks for hedges if a new stream's connection may lead to a proxy, and is not ready or silent. */
 void hedges_back_up(struct remote *r);
@@ -49,19 +49,21 @@ struct remote *forwarder_choose(struct remote *member, enum route_kind kind);
 /* Reports an answer through a forwarder. `was_needed`: the member's own address has failed, or is
  * probably out of reach. */
 void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed);
-/* Returns whether the client has a proxy among its endpoints, or has needed a forwarder. */
+/* Returns whether the client has a proxy among its endpoints, or remembers a forwarder. */
 bool forwarder_is_used(const struct client_search *s);
 /* Begins a wait for the member's own address. Returns when to ask for a forwarder. */
 int64_t forwarder_wait_until(struct remote *member);
 /* Reports that the server has answered at its own address. */
 void forwarder_not_needed(struct remote *r);
-/* Returns whether `r` is a proxy, and the members' own addresses seem to be out of reach. */
+/* Returns whether `r` is a proxy, and no member has answered at its own address since the client
+ * began to wait for one (members_until_ns). */
 bool forwarder_is_only_route(const struct remote *r);
 /* Returns whether the member has never answered, and the wait for members' addresses is over. */
 bool forwarder_hides(const struct remote *member);
 /* Asks the member at its own address, if that is due. An answer shows in its heard_ns. */
 void probe_begin(struct remote *member);
-/* Returns when the member's first probe is due. A session's own timers suffice for later ones. */
+/* Returns when the member's first probe is due, or NEVER_NS once that has begun. A session's own
+ * timers suffice for later ones. */
 int64_t probe_due_at(const struct remote *member);
 void probe_tick(struct remote *member);
 

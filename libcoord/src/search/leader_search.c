@@ -89,7 +89,8 @@ void leader_search_release(struct leader_search *f)
 
 /* ---- the member list ---- */
 
-/* If the server that answered is listed, every listed one gets a try before the others. */
+/* If a listed server has answered without a proxy, every listed one gets a try before the
+ * others. */
 static void note_answer(struct leader_search *f, bool proxied)
 {
     if (f->endpoints[f->current].unlisted || proxied)
@@ -227,9 +228,9 @@ uint32_t leader_search_timeout_ms(const struct leader_search *f)
 
 /* ---- outcomes ---- */
 
-/* Only the silent server's timeout doubles. Through a proxy, it doubles only after several tries,
- * because the proxy may have chosen a stopped server, and longer waits would leave few tries within
- * the lease. */
+/* Without a proxy, only the silent server's timeout doubles. Through a proxy, all timeouts double,
+ * but only after several tries, because the proxy may have chosen a stopped server, and longer
+ * waits would leave few tries within the lease. */
 void leader_search_timed_out(struct leader_search *f, bool proxied)
 {
     enum { UNLUCKY_TRIES = 5 };

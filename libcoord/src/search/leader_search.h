@@ -1,16 +1,17 @@
 /* leader_search.h - which server to ask next for the leader, and when.
  *
  * Pure. Sessions (session_link.c) and requests without a session (ops/sessionless.c) both search
- * with it. The caller asks the current server and reports the outcome. A function that returns
- * true has chosen the next server; after false the caller pauses.
+ * with it. The caller asks the current server and reports the outcome. leader_search_lost and
+ * leader_search_redirect return true if they have chosen the next server; after false the caller
+ * pauses.
  *
  * Servers are tried in turn, with a pause after each round. The turn begins at a random server, and
  * the pause is random and grows, because many clients lose one leader at the same time. A redirect
- * is followed unless the stream to that server broke a moment ago: then the followers do not know
+ * is not followed if the stream to that server broke a moment ago: then the followers do not know
  * yet that their leader is gone. A silent server may merely be cut off from this client, so a
  * redirect to it is followed, and route.h may go there through the server that named it.
  *
- * The leader sends the member list when it changes. It replaces the learned addresses. Given
+ * The leader sends the member list when it changes. The list replaces the learned addresses. Given
  * addresses stay, but those outside the list are skipped while listed servers answer: a machine
  * that is gone costs a timeout, and several of them would cost the lease. */
 #ifndef LIBCOORD_LEADER_SEARCH_H
@@ -19,13 +20,13 @@
 #include "libcoord/base/prng.h"
 #include "libcoord/src/session/session.h"
 
-enum { CLIENT_REDIRECTS_MAX = 4 }; /* in a row; after more, no server is assumed to lead */
+enum { CLIENT_REDIRECTS_MAX = 4 }; /* the most redirects that are followed between two pauses */
 
 struct client_endpoint {
     char *address;   /* owned */
     bool learned;    /* from a redirect or a member list; may be forgotten */
     bool unlisted;   /* not in the latest member list: a former member, an alias or a proxy */
-    bool has_broken; /* it is avoided because its stream broke, and not for silence */
+    bool has_broken; /* it is avoided at most CLIENT_SESSION_REFUSED_MS, as after a broken stream */
     bool was_silent; /* it was silent since the last pause, and is skipped until the next */
     uint8_t doublings_count; /* how often its timeout has doubled */
     int64_t avoid_until_ns;
@@ -37,9 +38,9 @@ struct leader_search {
     struct list_version members;
     uint32_t listed_credit; /* failures until unlisted endpoints are tried too */
     uint32_t pauses_count;  /* pauses since the leader was last found */
-    uint32_t turn;          /* the last endpoint that was chosen in turn, and not by a redirect */
+    uint32_t turn;          /* the next endpoint in turn comes after this one */
     uint32_t tried_count; /* endpoints tried since the last pause, or since the leader was found */
-    uint32_t redirects_count; /* consecutive redirects */
+    uint32_t redirects_count; /* redirects followed since the last pause or leader_search_found */
     uint32_t draw; /* a random number that decides where the turn begins when the leader is lost */
     uint32_t backoff_ms;
     uint32_t timeout_ms;    /* the timeout for a server that has not been silent yet */
@@ -75,7 +76,8 @@ void leader_search_resume(struct leader_search *f, int64_t now_ns);
  * leader_search_lost next. Here and below, `proxied` says that a load balancer may have chosen the
  * server. */
 void leader_search_timed_out(struct leader_search *f, bool proxied);
-/* Reports that the current server is of no use. It is avoided for `avoid_ms`. */
+/* Reports that the current server, or the member that forwards to it, is of no use. The one that
+ * was asked is avoided for `avoid_ms`. */
 bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_ms);
 /* Reports that the current server does not lead, and has named this address, which may be NULL or
  * empty. *ret_leader is that address, or "" if the answer is a dead end. */

@@ -9,7 +9,7 @@
  * costs the server few handshakes. */
 enum { REFUSAL_KEPT_MS = 1000 };
 enum {
-    LED_KEPT_MS = 500,  /* a proxy's connection is kept this long after the leader answered on it */
+    LED_KEPT_MS = 500,  /* a dead end causes no hedge this soon after the leader answered */
     ELECTION_MS = 1500, /* the time that the servers get to elect the next leader */
 };
 
@@ -79,7 +79,8 @@ void remote_close_if_unused(struct remote *r)
 {
     if (r->users_count == 0)
         remote_hang_up(r, 0);
-    /* Otherwise a standby would keep forwarding the KeepAlives. */
+    /* Only errands are left. Drop the stream of KeepAlives, or a standby would keep forwarding
+     * it. */
     else if (r->users_count == r->errands_count)
         (void)search_order(r, SEARCH_END_BEATS);
 }

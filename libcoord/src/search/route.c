@@ -98,8 +98,10 @@ bool route_is_superseded(const struct route *w)
     return w->server->superseded >= w->connection;
 }
 
-/* The target has not answered in time at its own address. If the client knows no proxy, a member
- * that accepts TCP connections is merely slow, and the stream stays with it. */
+/* The target has not answered in time at its own address. A session takes a ready standby, unless
+ * it has reached the server or its UNIX socket. Otherwise, if the client uses no proxy or
+ * forwarder, a member that accepts TCP connections counts as merely slow, and the stream stays with
+ * it. */
 static enum route_verdict stop_waiting(struct route *w, enum route_reach reach)
 {
     bool uses_forwarder = forwarder_is_used(w->target->search);
@@ -166,8 +168,8 @@ void route_answered(struct route *w)
     forwarder_not_needed(w->server);
 }
 
-/* If the call was forwarded, no connection is closed, because no stream would keep the forwarder's
- * open between two calls. */
+/* After a forwarded call, unused connections stay open. The forwarder's has no stream between two
+ * calls, and would be closed with them. */
 void route_leads(const struct route *w)
 {
     struct client_search *s = w->target->search;

@@ -1,9 +1,10 @@
 /* route.h - how one stream reaches one member: at its own address, or through a forwarder.
  *
- * Pure, and a part of the search (search.h). A stream goes to the member's address first. If it has
- * certainly not arrived there, it goes through a forwarder. A session takes a forwarder at once if
- * that saves it a handshake. After route_begin, the caller opens a stream to `server`, and reports
- * what becomes of it. The fields of a route may be read outside a step. */
+ * Pure, and a part of the search (search.h). A stream normally goes to the member's address first.
+ * If it has certainly not arrived there, it goes through a forwarder. It takes a forwarder at once
+ * if one is remembered for the member (forwarder.c), or if that saves a session a handshake. After
+ * route_begin, the caller opens a stream to `server`, and reports what becomes of it. The fields of
+ * a route may be read outside a step. */
 #ifndef LIBCOORD_ROUTE_H
 #define LIBCOORD_ROUTE_H
 
@@ -35,18 +36,18 @@ struct route {
     uint32_t connection;            /* the number of the connection to `server` */
     bool is_open;
     bool is_forwarded;
-    bool is_by_standby; /* the stream is forwarded only to save a handshake */
+    bool is_by_standby; /* a session's stream is forwarded by a member with a ready connection */
     bool has_lease;     /* its session is counted in the search; this outlasts a stream */
     uint32_t
         member; /* the target's id for the forwarder; 0: unknown, so it is named as the leader */
     bool is_proxied;  /* `server` is a proxy */
-    bool is_alone;    /* nobody else used the connection when the stream began */
-    bool begins;      /* no session has attached on the stream yet */
+    bool is_alone;    /* no other route or call used the connection when the stream began */
+    bool begins;      /* route_attached has not been called for the stream yet */
     bool may_detour;  /* a forwarder may still take over */
     bool looks_out;   /* the route asks for lookouts; this outlasts a stream */
     int64_t since_ns; /* the time of route_begin */
     int64_t wake_ns;  /* when route_tick is due */
-    /* Set after ROUTE_AGAIN: the next route_begin must use `detour`. */
+    /* If set, the next route_begin with the same target uses `detour`. */
     bool is_bound;
     struct remote *detour; /* if is_bound: the forwarder, or NULL for the target's own address */
 };
@@ -54,7 +55,7 @@ struct route {
 enum route_verdict {
     ROUTE_STAYS,
     ROUTE_AGAIN, /* there is a better route: route_end, and route_begin with the same target */
-    ROUTE_FAILS, /* the target cannot be reached */
+    ROUTE_FAILS, /* the route has failed, and there is no other */
 };
 
 void route_begin(struct route *w, struct remote *target);
@@ -72,12 +73,13 @@ enum route_verdict route_tick(struct route *w, enum route_reach reach);
 enum route_verdict route_declined(struct route *w, bool is_outdated);
 /* Returns whether a hedge has replaced the route's silent connection. */
 bool route_is_superseded(const struct route *w);
-/* Returns the forwarder that a new route to the target would take, or NULL. */
+/* Returns the forwarder that is remembered for the target, or NULL. It does not consider a standby,
+ * and may begin a probe. */
 struct remote *route_forwarder(struct remote *target, enum route_kind kind);
 
 /* ---- the caller's reports ---- */
 
-/* Reports that a message has arrived on a session's stream. */
+/* Reports that a message has arrived on a lasting stream, such as a session's. */
 void route_heard(struct route *w);
 /* Reports that a call has got its answer. */
 void route_answered(struct route *w);
@@ -99,9 +101,10 @@ void route_dead_end(const struct route *w);
 void route_turned_away(const struct route *w);
 /* Reports that a session has had no answer since that time. */
 void route_silent(const struct route *w, int64_t since_ns);
-/* Reports that a call has had no answer until its deadline. */
+/* Reports that a call has timed out without an answer. */
 void route_timed_out(const struct route *w);
-/* Reports that no member has named a leader since that time. Proxies then get new connections. */
+/* Reports that a search that began at that time has found no leader. A proxy that has been silent
+ * since then gets hedges. */
 void route_none_found(struct client_search *s, int64_t since_ns);
 
 /* Sets whether the route asks for lookouts. While any route does, followers are asked for the next

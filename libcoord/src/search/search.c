@@ -130,7 +130,7 @@ void search_note_leader(struct client_search *s, struct remote *leader)
     s->named_leader_ns = s->now_ns;
 }
 
-/* Unused connections to other servers are closed, because each costs its server 30 KiB. */
+/* Unused connections to other servers are closed, because each costs its server memory. */
 void search_set_leader(struct client_search *s, struct remote *leader)
 {
     s->leader = leader;

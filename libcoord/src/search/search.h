@@ -4,8 +4,8 @@
  * and lists its rules. Each step has three parts:
  *
  *   1. The caller sets the time with search_begin_step, and updates the state of each connection.
- *   2. It reports what has happened, or asks for a route, with a function of this header or of
- * route.h.
+ *   2. It reports what has happened, or asks for a route, with a function of this header
+ *      or of route.h.
  *   3. It carries out `orders` in their order, and calls search_tick no later than search_wake_at.
  *
  * io/conn.c does that with sockets, and tests/sim/search in virtual time. */
@@ -21,11 +21,12 @@ enum {
     SEARCH_TRUSTED_MS = 2000, /* silence does not set is_doubted on a younger connection */
     /* remote_unanswered doubts a connection only after calls have waited on it for this long. */
     SEARCH_SILENCE_MS = 1000,
-    /* The time that an attempt to connect gets before a forwarder, a hedge or another follower is
-     * tried. RFC 8305 calls it the connection attempt delay. */
+    /* The usual time that an attempt to connect gets before a forwarder, a hedge or another
+     * follower is tried. RFC 8305 calls it the connection attempt delay. */
     SEARCH_ATTEMPT_MS = 250,
-    SEARCH_AVOIDED_MS = 10000, /* a server that gave no answer is asked last for this long */
-    /* Lookouts and hedges outlast a call by this long, to serve the next call. */
+    SEARCH_AVOIDED_MS = 10000, /* a failed server is asked last this long, or until it answers */
+    /* Lookouts and hedges stay up to this long after the call that wanted them, to serve the next
+     * call. */
     SEARCH_LINGER_MS = 2000,
     SEARCH_HEDGES_MAX = 8, /* hedges to one server; a further one replaces the oldest */
     /* A cell of five survives the loss of its leader and one follower, so two are asked. */
@@ -64,20 +65,20 @@ struct remote {
     bool is_listed;               /* it is given, or in the latest member list */
     bool is_proxy;     /* it is given, and no member's address: it may be a load balancer */
     bool is_mapped;    /* a port mapping leads from this member's address to another member */
-    int64_t heard_ns;  /* when it last sent a message */
-    int64_t failed_ns; /* when it last gave no answer */
-    int64_t broke_ns;  /* when a stream to it last ended with an error */
+    int64_t heard_ns;  /* when a message last came on its first connection */
+    int64_t failed_ns; /* when remote_failed was last called; 0 after a forwarded answer */
+    int64_t broke_ns;  /* when remote_broke was last called */
 
     /* remote.c. The first connection is the one in use, and the others are hedges. */
     struct dialled connections[1 + SEARCH_HEDGES_MAX];
     uint32_t number;        /* of the first connection; it rises with each new one */
     uint32_t users_count;   /* the routes, calls and errands that use it */
     uint32_t errands_count; /* the errands among them */
-    bool is_doubted;        /* the connection may be dead, so the next user gets another */
-    bool is_misled;         /* a proxy has passed the connection to a server that does not lead */
-    bool has_turned_away;   /* the server of this connection has refused a call */
-    bool forwards;          /* it has forwarded a session, so it forwards the KeepAlives too */
-    int64_t asked_ns;       /* when the first call after heard_ns began on this connection */
+    bool is_doubted;        /* the connection may be useless, so the next user gets another */
+    bool is_misled;         /* a stream on this connection to a proxy has missed the leader */
+    bool has_turned_away;   /* a call on this connection has got no usable answer */
+    bool forwards;          /* it was asked to forward a session, and so the KeepAlives too */
+    int64_t asked_ns;       /* when the first call after heard_ns began on this connection; or 0 */
     int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
     int64_t dead_end_ns;    /* when remote_misled was first called after led_ns */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
@@ -92,8 +93,8 @@ struct remote {
     } hedges;
 
     /* forwarder.c */
-    int64_t forwarded_ns; /* when it last answered through a forwarder */
-    int64_t probe_ns;     /* when its own address is tried again */
+    int64_t forwarded_ns; /* when it last answered through a forwarder; 0 after that failed */
+    int64_t probe_ns;     /* its own address is not probed before this time */
     uint32_t probes_count;
     int64_t probe_until_ns;    /* the probe's deadline; 0: no probe is in progress */
     uint32_t probe_connection; /* the number of the probe's connection */
@@ -104,8 +105,8 @@ struct lookout {
     struct remote *follower; /* borrowed; NULL: there is no stream */
     uint32_t connection;     /* the number of the stream's connection */
     uint64_t after_term;     /* the follower reports only a later term */
-    uint32_t failures_count; /* streams in a row that ended soon, and without news */
-    int64_t since_ns;        /* when the last stream began or failed */
+    uint32_t failures_count; /* attempts in a row that failed or ended soon, without news */
+    int64_t since_ns;        /* when it began to use its connection, or began to pause */
     int64_t delay_ns;        /* the random delay of the next dial, unless that is urgent */
     bool is_standby;         /* the follower knows that it may end the stream to make room */
     bool is_leaderless;      /* the follower has said that it has no leader */
@@ -138,19 +139,19 @@ struct client_search {
     struct prng prng;
     struct list remotes; /* of struct remote */
     bool is_closed;
-    /* The caller sets these after search_init, and the rest when it has found the cell. */
+    /* The caller sets given_count after search_init, and the other four when it has found the
+     * cell. */
     uint32_t given_count;
     bool has_cell, is_byzantine;
     uint32_t round_trip_ms; /* 0 for a nearby cell */
-    bool members_forward;   /* as far as is known, no member runs a release before 0.5.0 */
+    bool members_forward;   /* the members are assumed to forward, as they do from 0.5.0 on */
 
     struct remote *leader;       /* where the next session or call asks first */
     struct remote *named_leader; /* the leader that a follower named last */
     int64_t named_leader_ns;
-    struct remote *forwarder; /* the last server that has forwarded for this client */
+    struct remote *forwarder; /* the last forwarder that was needed, unless it is forgotten */
     bool has_proxy;
-    int64_t
-        members_until_ns; /* the end of the wait for members' own addresses; 0: none has failed */
+    int64_t members_until_ns; /* ends the shared wait for members' addresses; 0 once one answers */
 
     /* standby.c */
     uint32_t sessions_count; /* this client's sessions that have a lease */
@@ -202,15 +203,14 @@ void search_set_scarce(struct client_search *s, int64_t until_ns);
 void search_set_spread(struct client_search *s, uint64_t sessions_count);
 /* Records the leader that a server has named. NULL: it knows none. */
 void search_note_leader(struct client_search *s, struct remote *leader);
-/* Sends later sessions and calls to this leader first, and closes the connections that nobody uses.
- */
+/* Sends later sessions and calls to this leader first, and closes unused connections to others. */
 void search_set_leader(struct client_search *s, struct remote *leader);
 void search_forget_leader(struct client_search *s, const struct remote *leader);
 /* Sends later calls to this leader through the forwarder, as if the leader's address had failed. */
 void search_set_leader_behind(struct client_search *s, struct remote *leader,
                               struct remote *forwarder);
-/* Each server that has refused a call gets a new connection for the next one, which a load balancer
- * may pass to another server. With `redials` false they keep theirs. */
+/* Each server with has_turned_away gets a new connection for the next call, which a load balancer
+ * may pass to another server. With `redials` false they keep theirs. Clears has_turned_away. */
 void search_review_refusals(struct client_search *s, bool redials);
 
 /* Reports a lookout's answer. The term is 0 if the follower has no leader. `leader` may be NULL. */
@@ -237,11 +237,11 @@ void remote_unanswered(struct remote *r, uint32_t connection);
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address);
 /* Reports that a stream on this connection has not reached the leader. */
 void remote_misled(struct remote *r, uint32_t connection);
-/* Reports that the server gave no useful answer in time. */
+/* Reports that the server gave no useful answer, or is unlikely to give one. */
 void remote_failed(struct remote *r);
 /* Returns whether the server has failed within SEARCH_AVOIDED_MS, and has sent nothing since. */
 bool remote_failed_lately(const struct remote *r);
-/* Reports that a stream to the server has ended with an error. */
+/* Reports that a stream to the server has ended with an error, or that a call has timed out. */
 void remote_broke(struct remote *r);
 
 #endif

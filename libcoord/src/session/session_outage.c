@@ -1,5 +1,5 @@
-/* session_outage.c - see session_outage.h. A waiting call causes a KeepAlive after
- * CLIENT_SESSION_PROBE_MS of silence, so an overdue KeepAlive shows a silent server. */
+/* session_outage.c - see session_outage.h. A call that expects a prompt answer causes a KeepAlive
+ * after CLIENT_SESSION_PROBE_MS of silence, so an overdue KeepAlive shows a silent server. */
 #include "libcoord/src/session/session_outage.h"
 
 #include "libcoord/src/session/session_internal.h"

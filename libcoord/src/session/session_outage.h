@@ -4,8 +4,8 @@
 
 #include "libcoord/src/session/session.h"
 
-/* Returns whether the session has lacked a link at some time after `since_ns`, or is waiting for a
- * silent server now. */
+/* Returns whether the session is not attached, has begun to connect after `since_ns`, or is waiting
+ * for a silent server now. */
 bool client_session_had_outage(const struct client_session *s, int64_t since_ns, int64_t now_ns);
 
 #endif

@@ -31,8 +31,8 @@ struct watcher {
     char text[WITNESS_TEXT_BYTES_MAX + TEXT_PARTS]; /* the spare NULs end any missing part */
     int64_t commands_count;                         /* commands that may be alive */
     bool pipe_is_closed;
-    char endpoints[PIPE_BUF + 1]; /* from the last note, or "" */
-    char note[PIPE_BUF + 1];      /* the one being read */
+    char endpoints[PIPE_BUF + 1]; /* from the last WITNESS_ENDPOINTS note, or "" */
+    char note[PIPE_BUF + 1];      /* the note that is being read */
     size_t note_length;
     struct {
         pid_t pid;
@@ -69,8 +69,7 @@ static bool retry_pause(struct retry *r)
 
 /* ---- waiting ---- */
 
-/* Reads a part of the brief. Returns false if the holder dies or closes the pipe first. The holder
- * writes the brief in one go, and keeps the pipe open. */
+/* Reads a part of the brief. Returns false if the holder dies or closes the pipe first. */
 static bool read_exactly(const struct watcher *w, void *out, size_t length)
 {
     for (uint8_t *at = out; length > 0;) {
@@ -199,8 +198,8 @@ static coord_error report_once(struct watcher *w, coord_client *client, int64_t 
                     e != COORD_OK ? e : op_ask_leader(&c, EXECUTE_OF(DEATH, death, &death), false));
 }
 
-/* Reports the death repeatedly until the session is gone, because the leader may die before the
- * expiry is chosen. */
+/* Reports the death repeatedly, because the leader may die before the expiry is chosen. It stops
+ * after one lease, or at the first error, which normally says that the session is gone. */
 static void report(struct watcher *w)
 {
     struct retry retry = retry_for_a_lease(w);
@@ -232,7 +231,7 @@ static void let_go_of_the_rest(const struct watcher *w)
     (void)close_range(low + 1, high - 1, 0);
     (void)close_range(high + 1, UINT_MAX, 0);
     if (chdir("/") != 0)
-        return; /* all its paths are absolute */
+        return; /* harmless: the old directory merely stays busy */
 }
 
 void witness_main(int argc, char **argv)

@@ -3,10 +3,10 @@
  *   PROGRAM --coord-witness PIPE HOLDER
  *
  * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
- * witness_brief with its text, and then a note whenever a command starts or is dead, or the cell's
- * members change. The witness reports only when the kernel says that the whole holder has ended,
- * and every command that started is dead. With `awaits_orphans`, the holder's subprocesses must be
- * dead too (orphans.h). A closed pipe proves nothing. */
+ * witness_brief with its text, and then notes (enum witness_note). The witness reports only when
+ * the kernel says that the whole holder has ended, and every command that started is dead. With
+ * `awaits_orphans`, the holder's subprocesses must be dead too (orphans.h). A closed pipe proves
+ * nothing. */
 #ifndef LIBCOORD_WITNESS_H
 #define LIBCOORD_WITNESS_H
 
@@ -21,10 +21,10 @@ enum {
 };
 
 /* The notes on the pipe. The holder writes STARTS before it spawns a guardian. DEAD comes from the
- * guardian, or from the holder if the guardian ended without reporting its command's exit.
- * ENDPOINTS is followed, in the same atomic write, by a string with a NUL, which replaces the
- * endpoints of the brief. GUARDIAN is followed by a guardian's pid: if that guardian dies, the
- * witness kills what is left of its command. */
+ * guardian, or from the holder if the guardian did not start, or ended without reporting its
+ * command's exit. ENDPOINTS is followed, in the same atomic write, by a string with a NUL, which
+ * replaces the endpoints of the brief. GUARDIAN is followed by a guardian's pid: if that guardian
+ * dies, the witness kills what is left of its command. */
 enum witness_note {
     WITNESS_COMMAND_STARTS = '+',
     WITNESS_COMMAND_DEAD = '-',
@@ -59,7 +59,7 @@ void witness_start_late(struct coord_session *s, bool awaits_orphans);
 void witness_brief(struct witness *w, struct coord_session *s);
 void witness_update_endpoints(struct witness *w, struct coord_client *client);
 void witness_note(struct witness *w, enum witness_note note);
-/* Kills and reaps the process. */
+/* Kills and reaps the process. If the signal is refused, it keeps the witness from reporting. */
 void witness_dismiss(struct witness *w);
 
 /* Returns the pipe's writing end for a guardian, or -1 if `w` is NULL. It is valid until
