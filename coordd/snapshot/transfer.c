@@ -350,7 +350,8 @@ static struct transfer_out *end_finished(struct snapshots *s)
     return NULL;
 }
 
-/* The chunk has left: asked for again it leaves again, once it can have arrived. */
+/* Notes that a chunk was sent. A repeated request gets it again only after the time that it needs
+ * to arrive. */
 static void sent(const struct snapshots *s, struct transfer_out *t)
 {
     const struct blob *last = t->sent[(t->next_chunk - 1) % TRANSFER_FLIGHT_MAX];
