@@ -9,7 +9,7 @@
 #define CELL_FILE_REMOVED "removed" /* not loaded until it holds a member again */
 #define CELL_FILE_REQUEST "request" /* empty, until the server writes an exit status into it */
 #define CELL_FILE_DEFAULT "default-cell"
-#define CELL_FILE_SEATED  "seated" /* last served as a seat, and not in a memory cell */
+#define CELL_FILE_SEATED  "seated" /* written when it is loaded as a seat of a cell on disk */
 #define CELL_FILE_MEMBER  "log.db"
 
 enum { CELL_FILE_BYTES = REPLICA_CELL_NAME_BYTES_MAX + 1 };

@@ -111,7 +111,7 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls)
         add_option(&w, "--tls", "require");
-    if (c->memory) /* a reboot may delete the member's directory */
+    if (c->memory) /* a memory cell does not rely on the link in the member's directory */
         (void)snprintf(tls_dir, sizeof tls_dir, "%s/certs/member-%u", c->dir, m->id);
     else
         (void)snprintf(tls_dir, sizeof tls_dir, "%s/tls", m->dir);

@@ -2,9 +2,9 @@
  *
  *   store an incarnation -> try the address -> ask the leader -> create log.db -> serve
  *
- * What can fail locally is tried before the token is used. After a crash at any step the same
- * command goes on: the cell accepts the same incarnation again, and once log.db exists the command
- * is `coordd serve`. */
+ * The directory and its disk space are prepared before the token is used. After a crash at any step
+ * the same command goes on: the cell accepts the same incarnation again, and once log.db exists the
+ * command is `coordd serve`. */
 #define _GNU_SOURCE
 #include <inttypes.h>
 #include <poll.h>

@@ -15,7 +15,7 @@ struct new_epoch {
     const struct epoch_config *config;
     const struct store_options *storage;
     struct salvage salvage;
-    uint64_t written_ms;            /* when the data was written, by the old cell's clock */
+    uint64_t written_ms;            /* when the data was written; usually the old cell's time */
     struct store_identity identity; /* the cell's id and name; the plan adds the rest */
     uint32_t seat;                  /* the new member's seat; 0: its id */
     struct replica_member seats[REPLICA_MEMBERS_MAX]; /* the seats that the new cell waits for */

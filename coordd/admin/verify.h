@@ -7,9 +7,9 @@
 #include "coordd/storage/backup_file.h"
 #include "coordd/storage/inspect.h"
 
-/* Opens a backup or pipe, loads its state and checks it. The state hash is checked unless it is a
- * plain backup. Reports progress under the name `task`. Returns 0, and the caller owns both
- * results; or prints the error and returns coordd's exit status. */
+/* Opens a backup or pipe, loads its state and checks it. The state hash is not checked in a plain
+ * backup, or in one of another state encoding. Reports progress under the name `task`. Returns 0,
+ * and the caller owns both results; or prints the error and returns coordd's exit status. */
 int verify_load_backup(const char *path, const char *task, struct backup_file **ret_file,
                        struct state **ret_state);
 /* Like verify_load_backup, but returns the error instead of printing it. */

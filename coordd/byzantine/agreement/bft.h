@@ -14,11 +14,11 @@
 enum {
     BFT_ALIVE_MS = 50,
     BFT_PATIENCE_MS = 5,     /* the longest that a COMMIT waits for the fifth vote */
-    BFT_RESEND_MS = 100,     /* the least pause before an undecided block's messages are resent */
+    BFT_RESEND_MS = 100,     /* the least pause between resends of an undecided block's messages */
     BFT_FORWARD_MS = 50,     /* the least wait before an input is forwarded to the leader */
     BFT_REPEAT_MS_MAX = 800, /* the pause before an input is forwarded again doubles up to this */
-    /* The assumed speed of a link. A large message is not resent before its transit time at this
-     * speed, which counts up to BFT_REPEAT_MS_MAX. */
+    /* The assumed speed of a link. Large blocks and inputs are resent less often, according to
+     * their transit time at this speed, which counts up to BFT_REPEAT_MS_MAX. */
     BFT_BYTES_PER_MS = 2048,
     BFT_TIMEOUT_MS = 350,   /* the base timeout; it doubles with each view that decides nothing */
     BFT_DOUBLINGS_MAX = 6,  /* the timeout doubles at most this often */

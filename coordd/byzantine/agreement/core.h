@@ -151,8 +151,8 @@ static inline uint32_t bft_leader(const struct bft *b)
     return bft_leader_of(b->record.view);
 }
 
-/* Returns the transit time that is assumed for a message of this size. The message is not resent
- * sooner, because the first copy may still be on its way. */
+/* Returns the transit time that is assumed for this many bytes. It delays resending, because the
+ * first copy may still be on its way. */
 static inline int64_t bft_bulk_ms(size_t bytes)
 {
     return ns_min((int64_t)(bytes / BFT_BYTES_PER_MS), BFT_REPEAT_MS_MAX);

@@ -72,9 +72,9 @@ void bft_take_commit(struct bft *b, const struct bft_statement *statement)
 
 /* ---- proofs ---- */
 
-/* Makes the proof's block the target to decide, unless it is decided already or too far ahead. If
- * both the old and the new target lack blocks, the lower one is kept, so that a stream of proofs
- * cannot starve it. */
+/* Makes the proof's block the target to decide, unless it is decided already or too far ahead. A
+ * block whose chain is incomplete replaces only a target with a higher slot, so that a stream of
+ * proofs cannot starve the lower target. */
 static void aim(struct bft *b, const struct bft_proof *p)
 {
     const struct bft_ref *ref = &p->certificate.ref;

@@ -50,7 +50,8 @@ static bool choose(struct bft *b, const struct bft_change *const changes[BFT_MEM
     return chosen;
 }
 
-/* Adopts an opening block. The member votes for it once it has the ancestors. */
+/* Adopts an opening block, unless the pool has no room for the chosen tail. The member can vote for
+ * it once it has the ancestors. */
 static void adopt(struct bft *b, const struct bft_choice *choice, const struct bft_block *opening)
 {
     for (uint32_t i = 0; i < choice->tail_count; i++) {

@@ -33,7 +33,7 @@ bool join_is_byzantine(const struct join_config *config)
 }
 
 /* Asks the other members for the cell's name, which the token lacks. Returns false unless EQUAL_MIN
- * of them give the same name. A missing answer counts as "". */
+ * of them give the same name. */
 static bool ask_name(const struct join_config *c, struct tls *tls,
                      char ret[REPLICA_CELL_NAME_BYTES_MAX + 1], char why[PROBE_TEXT_BYTES])
 {

@@ -137,7 +137,7 @@ struct bft_replica {
     uint64_t applied, commands_count;
     struct blocks blocks;
     struct applying applying;
-    bool lost; /* the log does not continue the state, so nothing is applied */
+    bool lost; /* the state is missing, wrong or behind; no sessions until it has caught up */
     struct arena arena;
     struct buffer scratch;
 
@@ -181,7 +181,8 @@ void agreement_functions(struct bft_replica *r, struct bft_functions *ret);
 /* Starts agreement from the stored votes. Returns NULL, or the reason why it cannot start. */
 const char *agreement_begin(struct bft_replica *r, const struct bft_stored *stored);
 void agreement_end(struct bft_replica *r);
-/* Restarts agreement for a new r->key_set. The server attests to its waiting inputs again. */
+/* Restarts agreement for a new r->key_set. Unless the server has been replaced, it attests to its
+ * waiting inputs again. */
 void agreement_restart(struct bft_replica *r);
 void agreement_step(struct bft_replica *r, struct bft_event event);
 void agreement_frame(struct bft_replica *r, uint32_t member, struct slice frame);
