@@ -55,11 +55,11 @@ struct cell_member {
     uint32_t seat; /* the number of its machine, from LEVEL_BOUNDS on; 0: its id */
     enum member_role role;
     enum member_pending pending;
-    uint32_t replaces;    /* the id whose vote it takes when ready, or 0 */
+    uint32_t replaces;    /* the id of the member that it replaces when ready, or 0 */
     uint32_t priority;    /* for leadership; the highest is preferred */
     bool moved;           /* `address` overrides the one given to `coordd init` */
     uint64_t incarnation; /* identifies its data directory; 0: not bound to one yet */
-    uint64_t joined_slot; /* the slot of the list that bound it to its directory; 0: a founder */
+    uint64_t joined_slot; /* the slot at which it got its incarnation; 0: a founder, or invited */
     uint64_t token_hash;  /* the hash of its invitation's token */
     uint64_t invited_until_ms; /* the invitation's expiry in Unix time; 0: none */
     char address[CELL_ADDRESS_BYTES_MAX + 1];
@@ -87,8 +87,8 @@ int cell_next_by_id(const struct cell_config *c, uint32_t mask, uint32_t after);
 uint32_t cell_mask(const struct cell_config *c, enum member_role role);
 uint32_t cell_servers(const struct cell_config *c); /* mask of learners, voters and leavers */
 
-/* Returns the member's seat, which certificates and backups name. A member shares its seat only
- * with its successor. */
+/* Returns the member's seat, which certificates and backups name. A successor can have the same
+ * seat as the member that it replaces. */
 static inline uint32_t member_seat(const struct cell_member *m)
 {
     return m->seat != 0 ? m->seat : m->id;

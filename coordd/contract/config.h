@@ -122,7 +122,7 @@ struct replica_config {
     uint32_t compare_ms;     /* the interval between comparisons of the states; 0: default */
     uint32_t state_encoding; /* 0: STATE_ENCODING */
     uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
-    bool level_hold;         /* the cell's level rises only on command */
+    bool level_hold;         /* start with the feature level on hold (level_after = never) */
     /* Unless held, the level rises this long after all members support a new one; 0: default. */
     uint64_t level_after_ms;
     uint64_t epoch;      /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */

@@ -12,9 +12,10 @@
  * leaves a state that the log continues, or a lost one. A server begins to serve only when it has
  * applied all that it has logged, which includes every renewal whose end it may have attested to.
  *
- * A server without a state does not vote, and LOG_KEPT_MIN exceeds what a voter can lag. So the
- * cell does not run away from two servers, which would leave too few to confirm a root beside a
- * liar.
+ * A server that needs a state does not vote. Except for a block that opens a view, the others vote
+ * at most BFT_WINDOW slots ahead of their last decision, and LOG_KEPT_MIN exceeds that. This keeps
+ * two servers from both falling behind the cut logs, which would leave too few honest ones to
+ * confirm a root.
  *
  * Nothing here asks for a wake-up: the ALIVE of coordd/byzantine/agreement brings a step every 50
  * ms. */
@@ -28,7 +29,7 @@
 enum {
     CONFIRMATIONS_MIN = 3,         /* at least one of three servers is honest */
     ROOTS_KEPT = 65536,            /* the roots of at most this many latest slots are kept */
-    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* a cut after a checkpoint spares this many slots */
+    LOG_KEPT_MIN = 2 * BFT_WINDOW, /* a cut behind a checkpoint keeps at least this many slots */
     /* Blocks kept in memory while the log is replayed; older ones are read from the log. */
     RECENT_BLOCKS_MAX = 32,
     /* The low bits of an EFFECT_READ_LOG's token are the member whose FETCH it answers, or one of

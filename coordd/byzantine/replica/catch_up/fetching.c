@@ -1,9 +1,9 @@
 /* fetching.c - state transfer (coordd/snapshot) from a source that may lie.
  *
  * The first chunk names a slot, and waits here until three peers have given that slot's root. The
- * root fixes the size and so the time that the source gets. The last chunk is passed on only if all
- * records have that root. So no false state is committed, and a liar wastes at most one state's
- * memory and time before the next member is asked. */
+ * root fixes the size, and so bounds the time that the source gets. A transfer completes only if
+ * its records together hash to that root. So no false state is committed, and a liar wastes at most
+ * one state's memory and time before the next member is asked. */
 #include "coordd/byzantine/replica/inner.h"
 #include "coordd/contract/chunk.h"
 #include "libcoord/base/check.h"

@@ -10,7 +10,8 @@ enum { ASK_EVERY_MS = 300 }; /* the interval of ASK_TIP while three peers are ah
 
 /* ---- the server that is ahead ---- */
 
-/* The answer has the log's last entry, which always has its own proof. */
+/* Begins to answer an ASK_TIP, if the slot after `decided` has been cut. It reads the log's last
+ * entry, because an earlier one may carry only the proof of a later block. */
 void skipping_answer(struct bft_replica *r, uint32_t member, uint64_t decided)
 {
     struct skipping *s = &r->catch_up.skipping;

@@ -16,8 +16,9 @@
 #include "coordd/byzantine/replica/inputs/body.h"
 
 enum {
-    /* The limits on the inputs that each member holds. At a limit, a peer's oldest input is
-     * dropped, and inputs_receive refuses further inputs of this member. */
+    /* The limits on the inputs that each member holds. A peer that exceeds one loses its oldest
+     * hold. When this member reaches one, inputs_receive refuses new inputs. Its offers do not
+     * count towards INPUTS_HELD_MAX. */
     INPUTS_HELD_MAX = 4096,
     INPUTS_HELD_BYTES_MAX = 64 * 1024 * 1024,
     /* This member's hold on an input expires this long after it last received or offered it. */
@@ -92,8 +93,8 @@ struct blob *inputs_compose(struct inputs *p, uint64_t *ret_time_ms);
 
 /* True if inputs_step has a receipt to send, or must search the ready inputs again. */
 bool inputs_have_news(const struct inputs *p);
-/* Returns the mask of the members whose receipt would count for the input, but has not arrived.
- * Returns 0 for an unknown input. */
+/* Returns the mask of the members in the input's class.among whose receipt is not stored here.
+ * Returns 0 if the input's bytes are unknown. */
 uint32_t inputs_lacking(const struct inputs *p, const struct bft_hash *input);
 size_t inputs_count(const struct inputs *p);
 

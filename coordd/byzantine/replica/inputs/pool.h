@@ -84,7 +84,7 @@ struct inputs {
     size_t offers_max;
     uint64_t turn_start;       /* the hash value at which the current turn of offers begins */
     int64_t turn_ends_ns;      /* NEVER_NS: every offer has found a place */
-    bool to_await, to_compose; /* something has changed since the last search of `ready` */
+    bool to_await, to_compose; /* inputs_step, or inputs_compose, must search `ready` again */
     uint64_t view;             /* the view in which the entries of `proposed` were proposed */
     struct avl proposed;
     uint64_t tickets_count, served;   /* served: the highest `start` that was applied */
@@ -107,7 +107,7 @@ uint32_t entry_receipts(const struct entry *e, uint64_t applied_min, uint64_t un
 uint32_t pool_portable_receipts(const struct inputs *p, const struct entry *e, uint64_t applied_min,
                                 uint64_t until_ms);
 /* Returns the latest time that a usable receipt may have. A block with a later one might get no
- * votes. Such a receipt exists only if the clocks were set back after it was stored. */
+ * votes. Such a receipt exists only if bft_wall_ms has gone back since it was stored. */
 uint64_t pool_usable_until_ms(const struct inputs *p);
 void held_receipt_unref(struct held_receipt *t);
 struct entry *pool_find(const struct inputs *p, const void *hash);

@@ -127,8 +127,8 @@ void receipts_tell_leader(struct inputs *p)
     }
 }
 
-/* Sends all peers one new receipt for the held inputs that are due for a relay, if there are any.
- * Those inputs move to the end of the list, so all get their turn. */
+/* Sends all peers one new receipt for up to RECEIPT_HASHES_MAX held inputs that are due for a
+ * relay. Those inputs move to the end of the list, so all get their turn. */
 void receipts_relay(struct inputs *p)
 {
     struct list *head = &p->held[p->self].list, *at = head->next;

@@ -3,8 +3,9 @@
  *   the sender's incarnation (8); the key (65) and the incarnation (8) that it has for the
  *   receiver, 0 if it has none; its key set (key_set.h)
  *
- * A HELLO is the first frame of a link. It is unsigned, and counts whatever key set its header
- * names. An honest server with a new directory is thus refused before it can vote. */
+ * A HELLO is unsigned, and is accepted regardless of the key set that its frame header names. It is
+ * the first frame of a link, so an honest server with a new directory is refused before it can
+ * vote. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum {

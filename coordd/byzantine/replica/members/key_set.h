@@ -18,7 +18,7 @@ struct key_set {
     uint64_t slot;         /* the last slot before this key set */
     struct bft_hash start; /* a hash of the keys and of all earlier key sets */
     struct bft_key keys[BFT_MEMBERS];
-    /* A founder's incarnation is 0, and its address is "". */
+    /* A founder's address is "". Its incarnation is 0, except in reconfiguration.peers. */
     uint64_t incarnations[BFT_MEMBERS];
     char addresses[BFT_MEMBERS][CELL_ADDRESS_BYTES_MAX + 1];
 };

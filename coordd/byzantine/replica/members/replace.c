@@ -31,8 +31,7 @@ static const char *error_of(const struct bft_replica *r, const Coord__V1__Replac
     return key_set_check_address(slice_of_string(m->address));
 }
 
-/* Writes the audit entry. The operator repeats the request until the key set has ended, but it is
- * audited only once. */
+/* Writes the audit entry for a new request. A repeat of a pending request gets none. */
 static void audit(struct bft_replica *r, const char *principal, const Coord__V1__ReplaceKey *m)
 {
     struct buffer entry = audit_entry_begin("", "member-replace", principal);

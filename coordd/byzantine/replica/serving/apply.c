@@ -18,7 +18,7 @@ enum {
     BATCH_TIME_MS = 1, /* field numbers of coord.v1.Batch */
     BATCH_COMMANDS = 2,
     WHY_BYTES_MAX = 200,
-    /* The same for any result, because a server that lacks the link does not read. */
+    /* A read's work is fixed, because a server that lacks the link does not know its result. */
     READ_WORK = 16,
 };
 

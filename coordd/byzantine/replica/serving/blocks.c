@@ -60,7 +60,7 @@ static void begin(struct bft_replica *r, const struct waiting_block *w)
     link_begin_block(&r->service, &a->links,
                      w->time_ms / PROGRESS_EVERY_MS > state_time_ms(r->state) / PROGRESS_EVERY_MS);
     apply_time(r, w->time_ms);
-    (void)body_decode(blob_slice(w->body), &a->body); /* failing needs three liars */
+    (void)body_decode(blob_slice(w->body), &a->body); /* honest voters have validated it */
 }
 
 static void end(struct bft_replica *r, const struct waiting_block *w)

@@ -19,8 +19,8 @@ static void read_stale(struct bft_replica *r, const struct caller *c, Coord__V1_
         link_execute_read(&r->service, c->stream, read);
 }
 
-/* If `to` already leads, the request does nothing. So a request that arrives after the view has
- * changed is harmless. */
+/* Asks for the next view, unless `to` already leads. So a request that arrives after `to` has taken
+ * over is harmless. */
 static void step_down(struct bft_replica *r, const struct caller *c, uint32_t to)
 {
     uint64_t view = bft_status(r->bft).view;

@@ -53,8 +53,8 @@ static void start_timers(struct bft_replica *r)
     r->kept.is_complete = true;
 }
 
-/* Attests to the ends that have passed. Times are rounded down, so the clock must be strictly past
- * an end. */
+/* Attests to the ends that have passed, unless their timers still run. Times are rounded down, so
+ * the clock must be strictly past an end. */
 static void offer_ends(struct bft_replica *r)
 {
     const struct keep_end *end = state_keep_after(r->state, (struct keep_end){0});
