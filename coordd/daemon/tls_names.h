@@ -34,13 +34,12 @@ bool tls_members_equal(const struct tls_members *a, const struct tls_members *b)
 /* Writes the DNS name of member `id`. Returns false if the list is not empty, and has neither that
  * id nor *=NAME. */
 bool tls_member_name(const struct tls_members *members, uint32_t id, char ret[TLS_NAME_BYTES]);
-/* Returns the member that has this DNS name, or 0. Unless `wanted` is 0, only that member
- * counts. */
+/* Returns the member that has this DNS name, or 0. Unless `wanted` is 0, only that member counts.
+ * If `wanted` is 0, a match of *=NAME gives TLS_ANY_MEMBER. */
 uint32_t tls_member_named(const struct tls_members *members, const char *dns, uint32_t wanted);
 
-/* Returns the member whose exact DNS name the certificate has, or 0. Unless `wanted` is 0, only
- * that member counts. Also returns 0 if tls_names_byzantine(cert) differs from
- * members->byzantine. */
+/* Looks up the certificate's DNS names with tls_member_named, and returns the first match, or 0.
+ * Also returns 0 if tls_names_byzantine(cert) differs from members->byzantine. */
 uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint32_t wanted);
 /* Returns whether the certificate belongs to a member of a Byzantine cell. */
 bool tls_names_byzantine(const X509 *cert);

@@ -147,7 +147,7 @@ void audit_close(struct audit *audit)
 {
     if (audit == NULL)
         return;
-    uint32_t io = pending_io_begin(IO_SYNC, 0); /* the watchdog ends a wait for a hung disk */
+    uint32_t io = pending_io_begin(IO_SYNC, 0); /* lets the watchdog notice a hung disk */
     worker_end(&audit->worker);
     pending_io_end(io);
     buffer_release(&audit->queue.lines);

@@ -4,8 +4,8 @@
  *   host_disconnect -> host_close -> host_free
  *
  * A closed host may be loaded again. host_load and host_close wait for the disk, so any one thread
- * may call them while the network thread leaves the host alone. Unless a comment says otherwise,
- * the other functions are for the network thread.
+ * may call them, and use the host until it is opened, while the network thread leaves it alone.
+ * Apart from that, a function is for the network thread unless its comment says otherwise.
  *
  * A fault is a halt of the replica, a disk that fails or hangs, or another error that is passed to
  * host_fail. From then on the replica gets no event and sends nothing, and the next host_step ends
@@ -121,7 +121,7 @@ struct host_counters {
     uint32_t rivals_count; /* servers of other epochs that answer */
     bool open;             /* if false, the fields below are zero */
     uint32_t self;
-    bool awaits_vote; /* a seat that does not count in majorities yet */
+    bool awaits_vote; /* a seat whose member waits to become a voter, is leaving or is not listed */
     struct replica_view view;
     struct rpc_counters rpc;
     const struct client_certificates *clients; /* borrowed */

@@ -61,8 +61,7 @@ void host_fail(struct host *h, int status)
 }
 
 /* Stops the cell after a disk error. What is durable is no longer known, so this member must not
- * send anything more. If a file is damaged, the next start finds that and asks the other members
- * for the state. */
+ * send anything more. Recovery from a damaged file is left to the next start. */
 static void fail_for_disk(struct host *h, enum store_result result, const char *why)
 {
     char so[128];

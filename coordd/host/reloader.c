@@ -30,7 +30,7 @@ struct reloader {
     bool started;
     int wake; /* owned */
     atomic_bool stops;
-    atomic_uint lacking_count;         /* cells without room for a list */
+    atomic_uint lacking_count;         /* cells that lacked room for a list, closed ones too */
     _Atomic uint64_t outgoing_version; /* rises when `outgoing` changes */
 
     /* The thread's own. */

@@ -44,7 +44,7 @@ struct process_cell {
     struct store_identity peeked;
     int status;
     bool is_peeked, has_served;
-    bool is_closed;                 /* no thread uses the host, so it can be freed */
+    bool is_closed;                 /* the host is closed or was never loaded, so it can be freed */
     char recorded[CELL_FILE_BYTES]; /* the default cell's name, as read from the directory */
 
     struct supervisor supervisor;
@@ -61,7 +61,7 @@ struct process {
     const struct host_parts *parts;    /* borrowed */
     char default_name[CELL_FILE_BYTES];
     uint32_t seat;
-    bool has_abandoned;        /* a thread may still use all of this */
+    bool has_abandoned;        /* a stuck thread may use this struct, so it is not freed */
     atomic_uint running_count; /* cells without a fault */
     const char *listen;        /* borrowed from the settings, or the next field */
     char listed[CELL_ADDRESS_BYTES_MAX + 1];
@@ -87,7 +87,7 @@ static inline bool cell_has_seats(const struct process_cell *c)
     return c->config->seating.seats_count > 0;
 }
 
-/* Loads `count` cells, whose settings begin at p->config, opens the port, and opens the hosts.
+/* Loads `count` cells, whose settings begin at p->config, opens the port, and opens the cells.
  * Returns an exit status, and logs any failure. The caller frees the process's parts in any
  * case. */
 int process_start(struct process *p, uint32_t count);
@@ -127,7 +127,8 @@ int cell_check_seat(const struct process_cell *c);
 
 /* Tells the port that the cell's state has changed. */
 void cell_publish(struct process_cell *c);
-/* Publishes the cell like cell_publish, and opens its host if it is loaded. */
+/* Publishes the cell like cell_publish, and calls seating_open if it is loaded. The host may open
+ * only later, for example if the seat is empty. */
 int cell_open(struct process_cell *c);
 
 #endif

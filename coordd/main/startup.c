@@ -67,8 +67,9 @@ void process_each(struct process *p, void (*task)(struct process_cell *cell))
 /* ---- the cells ---- */
 
 /* Decides whether a cell's failure ends the whole start, and returns the status of the start. With
- * several cells, only a mistake in the settings of a cell given as --dir does. Any other failure
- * may have happened while the process ran, and must not keep it from starting again. */
+ * several cells, only a mistake in the settings, or a locked directory, of a cell given as --dir
+ * does. Any other failure may have happened while the process ran, and must not keep it from
+ * starting again. */
 static int settle(struct process_cell *c, int status)
 {
     bool is_mistake = status == COORDD_EXIT_USAGE || status == COORDD_EXIT_LOCKED ||

@@ -59,7 +59,7 @@ struct verdict admission_decide_forwarded(const struct admission *a,
                                           const STACK_OF(X509) * chain, bool *ret_has_share);
 
 /* Returns whether the clients use more than `eighths`/8 of `connections_max`, or of their
- * descriptors. All descriptors below `fd` are in use. */
+ * descriptors. It assumes that all descriptors below `fd` are in use. */
 bool admission_exceeds_part(const struct admission *a, int fd, uint32_t eighths);
 /* Returns whether a principal uses more than `eighths`/8 of its connection quota. */
 bool admission_exceeds_part_of_quota(const struct admission *a, const char *principal,
@@ -67,7 +67,7 @@ bool admission_exceeds_part_of_quota(const struct admission *a, const char *prin
 /* Returns the lowest free descriptor, or the limit if none is free. */
 int admission_free_descriptor(void);
 
-/* Returns whether this connection may carry the link of member `id`. */
+/* Returns whether this connection may carry the link of the member in seat `id`. */
 bool admission_allows_link(const struct admission *a, const struct connection *c, uint32_t id,
                            char *why, size_t why_bytes);
 /* Returns whether this connection may carry a call with this :authority. If only `tls = allow`

@@ -1,5 +1,5 @@
-/* callers.h - the connections that the listener has accepted and not yet passed on. Only the
- * listener's thread uses them. */
+/* callers.h - the connections that the listener has accepted and not yet passed on. The listener's
+ * thread serves them; other threads compute their TLS handshakes (handshakes.h). */
 #ifndef COORD_NET_CALLERS_H
 #define COORD_NET_CALLERS_H
 

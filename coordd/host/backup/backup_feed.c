@@ -250,7 +250,7 @@ void backup_feed_take(struct backup_feed *f, const struct replica_event *event)
 
 void backup_feed_stop(struct backup_feed *f)
 {
-    /* If the backup disk hangs, the watchdog ends this wait. */
+    /* Registering the wait lets the watchdog notice a backup disk that hangs. */
     uint32_t io = pending_io_begin(IO_WRITE, 0);
 
     worker_end(&f->worker);

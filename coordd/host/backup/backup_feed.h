@@ -55,7 +55,7 @@ struct backup_feed {
     uint64_t token;           /* identifies the open reader, or 0; network thread only */
     struct worker worker;     /* the backup thread; its mutex guards all below */
     enum feed_phase phase;
-    int64_t since_ns;   /* when this phase began */
+    int64_t since_ns;   /* when the phase began; not set for FEED_IDLE and FEED_HAS_CHUNK */
     int64_t working_ns; /* when the backup thread last made progress; 0: it waits, or is idle */
     struct backup_minimum minimum;
     uint64_t fed_bytes;
@@ -69,7 +69,7 @@ struct backup_feed {
 
 /* ---- backup thread ---- */
 
-/* Starts or stops stall detection. Call it before and after all use of the backup's disk. */
+/* Starts or stops stall detection, and resets fed_bytes. Call it before and after a backup. */
 void backup_feed_set_working(struct backup_feed *f, bool working);
 /* Waits for the first or next chunk. Returns NULL, or a constant that says why there is none. */
 const char *backup_feed_next(struct backup_feed *f, struct backup_minimum minimum);

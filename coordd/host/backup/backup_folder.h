@@ -3,7 +3,7 @@
  *   NAME-CELLID-mSEAT-20261219T041000Z.backup
  *   NAME-CELLID-mSEAT-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
  *
- * A member touches only these files and its own partial one, so members and cells can share a
+ * A member changes only these files and its own partial one, so members and cells can share a
  * folder. All functions except backup_name_parse and backup_folder_init block on the disk; one that
  * returns false has set `why` (BACKUP_WHY_BYTES). */
 #ifndef COORD_HOST_BACKUP_FOLDER_H
