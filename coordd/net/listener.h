@@ -26,8 +26,8 @@ struct listener_thread;
 struct listener_calls {
     /* Takes over a connected socket, which connection_find knows. */
     void (*pass)(void *context, int fd);
-    /* Reports that there are too few descriptors for new connections. It is called at once, and
-     * then at most every LISTENER_QUIET_MS. */
+    /* Reports that there are too few descriptors, or too little memory, for new connections. It is
+     * called at once, and then at most every LISTENER_QUIET_MS. */
     void (*is_short)(void *context);
     rpc_take_refusal *refused; /* may be NULL */
     struct admission admission;

@@ -230,7 +230,7 @@ void tls_report(struct tls *t, struct tls_report *report)
         tls_report_ca(report, sk_X509_value(t->chain, i), NULL);
     for (int i = 0; i < sk_X509_num(t->cas); i++) {
         const X509 *ca = sk_X509_value(t->cas, i);
-        /* An expired CA gets a warning only if it is in this member's chain, above. */
+        /* An expired CA of `cas` gets a warning only if it is in this member's chain, above. */
         if (tls_days_until(tls_seconds(X509_get0_notAfter(ca))) >= 0)
             tls_report_ca(report, ca, t->cas);
     }

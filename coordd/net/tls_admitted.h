@@ -31,8 +31,8 @@ const char *tls_admitted_refusal(const struct tls_admitted *a);
 bool tls_admitted_reload(struct tls_admitted *a);
 /* Returns why the file is unusable, or "". */
 const char *tls_admitted_why(const struct tls_admitted *a);
-/* Returns a hash of the admitted users in hexadecimal, or "" if there is no file. It does not
- * depend on comments or on the order of the lines. */
+/* Returns a hash of the admitted users in hexadecimal, or "" while everybody is admitted. It does
+ * not depend on comments or on the order of the lines. */
 const char *tls_admitted_hash(const struct tls_admitted *a);
 
 #endif

@@ -12,8 +12,7 @@ enum { TLS_PARSED_MAX = 256 }; /* cache slots; a certificate replaces the one in
 
 /* A cache of decoded CAs, which begins zeroed and belongs to one thread. OpenSSL 3 takes up to 0.8
  * ms to decode a public key, and after an election all clients come at once. So their CAs are
- * decoded only once, and their own keys not at all, because the forwarder has verified the
- * handshake. */
+ * cached. Their own keys are not decoded, because the forwarder has verified the handshake. */
 struct tls_parsed {
     struct buffer bytes[TLS_PARSED_MAX];
     X509 *certs[TLS_PARSED_MAX]; /* owned */

@@ -11,7 +11,8 @@
 enum {
     TLS_RECORD_BYTES_MAX = 16384,
     TLS_KEY_BYTES = 65, /* an uncompressed point of P-256 */
-    /* A peer that sends this much in a row without application data is disconnected. */
+    /* A connection fails if its handshake, or a single SSL_read, takes in more than this and still
+     * needs more input. */
     TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
     /* A peer that changes its key more often than this is disconnected, because each change costs
      * the reading thread time. */

@@ -1,4 +1,5 @@
-/* cpu_wait.h - how long the network thread waits for a processor. The figure is only displayed.
+/* cpu_wait.h - how long the network thread waits for a processor. The status shows the
+ * figure, and the journal corrects its disk times by it.
  *
  * The thread asks to run at random moments, and notes how late it is. Time in which it worked does
  * not count. This sees every cause: other programs, a container's quota, a hypervisor, or swapping.

@@ -2,8 +2,8 @@
  *
  * Standard error may lead to a pipe whose reader hangs, a stopped terminal, or a file on a disk
  * that hangs. So the descriptor is replaced with a non-blocking pipe. A write that does not fit
- * into the pipe fails with EAGAIN, and the writer counts that. A thread copies the pipe's content
- * to the original target, and only that thread waits.
+ * into the pipe fails with EAGAIN; log.c counts the lines that it loses. A thread copies the pipe's
+ * content to the original target, and only that thread waits.
  *
  * This covers all writes to the descriptor, also those of libraries. A write of up to PIPE_BUF
  * bytes is atomic. relay_end() and abort() wait briefly for the last output. Call relay_flush()

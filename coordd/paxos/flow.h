@@ -58,13 +58,14 @@ struct flow {
     uint64_t overdue_bytes;      /* flight_bytes when probing began */
     int64_t fastest_ns;          /* the shortest recent round trip; NEVER_NS: none yet */
     struct flow_doubt doubt;     /* the evidence that fastest_ns is too short */
-    int64_t loaded_ns;           /* when more was last in flight than FLOW_BYTES_MIN allows */
+    int64_t loaded_ns;   /* when an answer last found more in flight than FLOW_BYTES_MIN allows */
     int64_t stalest_ns;  /* the highest age of the latest answered round since `held` last rose */
     uint64_t gap_held;   /* `held` when the leader last went back to send entries again */
     uint64_t gap_round;  /* the round in which it sent the first of those entries */
     int64_t progress_ns; /* when `held` last rose, or sending began or started over */
     /* When the follower first answered a round that was sent after progress_ns. Links keep the
-     * order, so the entries before that round had arrived by then. */
+     * order, so the entries before that round had arrived by then. It counts only while it is later
+     * than progress_ns. */
     int64_t arrived_ns;
     bool probing;        /* the entries in flight were overdue, so one is sent at a time */
     uint64_t read_token; /* names the pending read of `next` from the storage; 0: none */

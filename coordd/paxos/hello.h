@@ -35,7 +35,7 @@ enum {
 enum { HOLD_RELEASE = 256 };
 
 struct hello {
-    uint32_t level;  /* the highest level of the sender's program; 0: no Hello on this link */
+    uint32_t level;  /* the highest level of the sender's program; 0: none accepted on this link */
     uint32_t stored; /* the level that is durable in the sender's directory */
     uint32_t hold;   /* see HOLD_RELEASE */
     bool has_state;

@@ -48,7 +48,7 @@ static bool followers_hold_all(const struct paxos *p)
 }
 
 /* Returns the interval between heartbeats. A quiet cell doubles it if the linked followers have all
- * entries, the result is at most LEASE_BRIDGED_MS_MAX, and most of the lease remains for delays. */
+ * entries, the result is at most LEASE_BRIDGED_MS_MAX, and most of lease_ms remains for delays. */
 static uint32_t heartbeat_ms(const struct paxos *p)
 {
     uint32_t ms = p->config.heartbeat_ms;

@@ -16,7 +16,8 @@
 static _Thread_local struct intake *current; /* borrowed */
 static atomic_int grpc_set = -1;             /* the set that gRPC polls for `current` */
 static int members_set = -1;                 /* lives as long as the process */
-/* How gRPC registered each client's socket. client_events is zero for all other descriptors. */
+/* How gRPC registered each socket that is read like a client's, carriers included. client_events is
+ * zero for all other descriptors. */
 static _Atomic uint32_t client_events[CONNECTION_DESCRIPTORS_MAX];
 static _Atomic uint64_t client_data[CONNECTION_DESCRIPTORS_MAX];
 

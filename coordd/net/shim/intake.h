@@ -14,8 +14,11 @@
 #include <stdint.h>
 
 enum {
-    INTAKE_SOCKETS_MAX = 16, /* per poll of gRPC's set; members are checked before the rest */
-    INTAKE_SLICE_MS = 5,     /* from the poll; a client with more to read then queues again */
+    /* The most sockets that one poll takes from gRPC's set. After a poll that reaches this limit,
+     * the next one looks at the members' set first. */
+    INTAKE_SOCKETS_MAX = 16,
+    /* Clients are read for this long after a poll. A later poll reports the input that is left. */
+    INTAKE_SLICE_MS = 5,
 };
 
 /* The state of one polling thread. */

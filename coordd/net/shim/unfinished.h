@@ -17,7 +17,7 @@ enum {
     UNFINISHED_MESSAGE_BYTES_MAX = 32 * 1024 * 1024,
     /* The headers of one call. */
     UNFINISHED_HEADERS_BYTES_MAX = 1024 * 1024,
-    /* All messages. A gRPC client may interleave 1,024 writes of the largest content. */
+    /* All messages. A gRPC client may interleave 1,024 writes of 256 KiB (LIMIT_CONTENT_BYTES). */
     UNFINISHED_BYTES_MAX = 272 * 1024 * 1024,
     /* All large messages. A forwarder has about FORWARD_BYTES_MAX under way at most. */
     UNFINISHED_LARGE_BYTES_MAX = 96 * 1024 * 1024,
