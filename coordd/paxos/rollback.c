@@ -228,8 +228,8 @@ void rollback_on_positions(struct paxos *p, uint32_t from, const struct message 
     }
 }
 
-/* Any message counts as heard, because the peer sends its table first on each link, if it has
- * one. */
+/* Records that the peer has been heard. Any consensus message counts, because a peer that has a
+ * table sends it on each link right after its Hello. */
 void rollback_on_heard(struct paxos *p, uint32_t from, const struct message *m)
 {
     p->rollback.heard_mask |= 1u << from;

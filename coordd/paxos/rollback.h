@@ -3,8 +3,8 @@
  * A directory restored from a snapshot, or a cloned machine, has the right incarnation but has
  * forgotten votes. Each member therefore keeps a table with the latest position that it has heard
  * of each member. It sends the table when a link comes up, and the leader broadcasts changes. A
- * member that finds its log older than its own row halts, before it has read anything else from
- * that link. It only warns if it has passed the barrier of a later ballot.
+ * member that finds its log older than its own row halts, before it handles a Prepare or Accept
+ * from that link. If it has passed the barrier of a later ballot, it warns instead.
  *
  * Each member checks its own row, and no peer judges it. A late message can understate a
  * position, but the member's own log cannot.

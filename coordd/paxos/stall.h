@@ -27,7 +27,7 @@ enum { STALL_SLOW_MS = 10 * 1000, STALL_LAGGING_MS = 30 * 1000 };
 enum { STALL_STAY_MS = 60 * 1000 }; /* ST3 */
 
 struct stall_peer {
-    /* Since when the follower has had entries in flight, and stored none; NEVER_NS: it has none. */
+    /* Since when the follower has had entries in flight, and stored none; NEVER_NS: not timed. */
     int64_t owed_ns;
     int64_t stored_ns; /* when the follower's last timed write ended */
     bool was_slow;     /* that write took longer than a lease plus the round trip */

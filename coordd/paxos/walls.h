@@ -1,11 +1,12 @@
 /* walls.h - what the members' wall clocks show, for kept locks. Consensus does not use them.
  *
- * Each Hello reports its sender's wall clock. The receiver advances that report by its own
- * monotonic clock, whose rate may be wrong by rate_ppm. So a report stands for a range that widens
- * with its age, and members ask for new ones to keep the range narrow.
+ * From level 3 on, a Hello reports its sender's wall clock. The receiver advances that report by
+ * its own monotonic clock, whose rate may be wrong by rate_ppm. So a report stands for a range that
+ * widens with its age, and members ask for new ones to keep the range narrow.
  *
- * Invariant: if a majority of the voters has correct wall clocks, paxos_walls contains the true
- * time, except for the time that a report spent in the network. */
+ * Invariant: if a majority of the voters has correct wall clocks, and this member and the senders
+ * of its reports make a majority, paxos_walls contains the true time, except for the time that a
+ * report spent in the network. */
 #ifndef COORD_PAXOS_WALLS_H
 #define COORD_PAXOS_WALLS_H
 

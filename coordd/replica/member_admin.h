@@ -26,7 +26,7 @@ struct member_admin {
     int64_t due_ns; /* when member_admin_tick is due */
     enum member_admin_phase phase;
     uint64_t slot;
-    bool answers; /* `edit` belongs to the service's first request */
+    bool answers; /* `edit` is for the oldest waiting Admin request */
     bool warned;  /* PLAN_NO_SPARE was logged */
     int64_t leading_since_ns;
     /* The deadline for the new voters to store the HandOver entry; 0: not begun. */

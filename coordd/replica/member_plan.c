@@ -123,8 +123,8 @@ static bool is_spare(const struct cell_config *list, const struct cell_member *m
            member_successor(list, m->id) < 0;
 }
 
-/* Returns the place of the ready spare whose zone has the fewest voters. If no spare fits, it
- * returns -1 and sets *why. */
+/* Returns the place of the ready spare whose zone has the fewest voters. It skips spares that are
+ * low on disk, or would give their zone a majority. If none fits, it returns -1 and sets *why. */
 static int choose_spare(const struct member_survey *s, int out, const char **why)
 {
     uint32_t voters = cell_mask(s->list, MEMBER_VOTER), fewest = UINT32_MAX;

@@ -47,7 +47,7 @@ void salvage_scan(struct salvage *s, const struct log_entry *entry);
 void salvage_apply(struct salvage *s, const struct log_entry *entry);
 
 /* Builds the member list of the new epoch, in force at the next slot. Its only member votes and has
- * an unused id. Returns false if ids or configuration numbers are exhausted. */
+ * the id s->next_id. Returns false if ids or configuration numbers are exhausted. */
 bool salvage_list(const struct salvage *s, uint64_t epoch, uint64_t incarnation,
                   const char *address, struct cell_config *ret);
 /* Returns the encoded metadata for a checkpoint of the salvaged state and `list`. */

@@ -16,7 +16,7 @@ enum {
     REDIAL_MS_MIN = 50,
     REDIAL_MS_MAX = 200,
     STABLE_MS = 1000,          /* the break of a link that stood this long is logged again */
-    REDIAL_REJECTED_MS = 2000, /* the pause after a rejection, such as for a wrong cell */
+    REDIAL_REJECTED_MS = 2000, /* the pause after FAILED_PRECONDITION, as for a wrong cell */
 };
 
 static void wake(void *port)
@@ -65,8 +65,8 @@ static bool is_refused(const char *details)
     return rpc_failure_of(details).refused || strstr(details, CELL_DOWN_TEXT) != NULL;
 }
 
-/* Returns whether this server has recently refused a caller. If so, a rejected call back is the
- * other side of a mismatch that is logged already. */
+/* Returns whether this server has recently logged the refusal of a link. If so, a rejected call
+ * back is taken for the other side of the same mismatch. */
 static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
 {
     for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
@@ -79,7 +79,7 @@ static bool has_refused_lately(const struct rpc *rpc, int64_t now_ns)
 /* Schedules the next attempt and reports the loss, after a dialled link has ended or failed. If the
  * link stood for REDIAL_MS_MAX, a lower id is redialled at once, because any pause costs a leader
  * its followers. After links that break sooner, the pause grows up to REDIAL_MS_MAX. Call backs and
- * rejected attempts have pauses of their own. */
+ * attempts that end with FAILED_PRECONDITION have pauses of their own. */
 static void peer_lost(struct peer *p, const struct link *l, const char *details)
 {
     int64_t now_ns = rpc_now_ns();

@@ -21,7 +21,7 @@ typedef uint64_t rpc_connection_quota(void *context, const char *principal);
 struct port_options {
     const char *listen;       /* host:port */
     uint32_t self;            /* the seat, which the certificate names */
-    uint32_t cells_count;     /* the number of cells that will be added */
+    uint32_t cells_count;     /* the most cells that will be added */
     struct tls *tls;          /* borrowed until port_free; NULL: off */
     bool local_users;         /* every user of the UNIX socket gets in although TLS is required */
     uint32_t connections_max; /* of clients; 0: no limit */

@@ -46,9 +46,9 @@ static bool is_behind(const struct port *port)
 /* Serves completions in the order in which gRPC hands them over. Returns false if the members'
  * sockets have not been looked at for a slice.
  *
- * A round must reach the clients' input if there is any, because the leader begins a slot after a
- * round without new commands. So neither completed writes nor a socket that brings no completion
- * end the round. */
+ * A round should reach the clients' input if there is any, because the leader begins a slot after a
+ * round without new commands. So completed writes do not count towards RPC_ROUND_EVENTS_MAX, and
+ * polling goes on after a call without a completion if `intake.more` is set. */
 static bool serve_in_order(struct port *port, int64_t wait_ns)
 {
     for (int i = 0; i < RPC_ROUND_EVENTS_MAX; wait_ns = 0) {

@@ -3,7 +3,7 @@
  *
  * A large message goes into the stream's outbox. At its turn it moves to the stream's queue. When
  * gRPC has written it, the socket's byte count marks the end of the turn, and the stream may wait
- * for the next one. So a client that does not read takes one turn and no more.
+ * for the next one. So a stream gets no further turn while gRPC cannot write its last one.
  *
  * A forwarded session is measured on its carrier, which is its way out of this server. */
 #ifndef COORD_RPC_STREAM_TURNS_H

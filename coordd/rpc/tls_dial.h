@@ -15,8 +15,8 @@ enum { TLS_DIAL_CONNECT_MS = 1500, TLS_DIAL_HANDSHAKE_MS = 3000 };
 enum tls_dial_outcome {
     TLS_DIAL_CONNECTED,
     TLS_DIAL_UNREACHABLE,
-    TLS_DIAL_NO_TLS,    /* it accepted the connection, but the handshake failed */
-    TLS_DIAL_UNTRUSTED, /* its certificate has an error, or is not that member's */
+    TLS_DIAL_NO_TLS,    /* the peer accepted the connection, but the handshake failed */
+    TLS_DIAL_UNTRUSTED, /* the peer's certificate has an error, or is not that member's */
 };
 
 struct tls_dial_result {

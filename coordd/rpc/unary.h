@@ -1,5 +1,5 @@
-/* unary.h - single calls between servers that need no replica on either side. Unlike probe.h they
- * do not block: they run in the rounds of the port. */
+/* unary.h - makes and answers single calls between servers, without a local replica. Unlike those
+ * of probe.h, the calls do not block: they run in the rounds of the port. */
 #ifndef COORD_RPC_UNARY_H
 #define COORD_RPC_UNARY_H
 
@@ -14,7 +14,7 @@ struct unary;
 struct unary_result {
     bool answered;
     bool refused;        /* nobody listens */
-    bool is_unknown;     /* the server has the cell, but not the method */
+    bool is_unknown;     /* the status is UNIMPLEMENTED, as from a server that lacks the method */
     struct slice answer; /* borrowed until unary_free */
     const char *why;     /* why it was not answered; borrowed likewise */
 };
@@ -39,7 +39,7 @@ enum unary_method { UNARY_SEAT, UNARY_EXECUTE, UNARY_METHODS_COUNT };
 
 struct unary_request {
     struct slice bytes;
-    bool of_operator; /* the caller has a member's certificate, or needs none */
+    bool of_operator; /* the caller's principal is a member, or TLS is off */
 };
 
 /* Answers a request by appending to `bytes`. If it returns false, the call is refused with the text

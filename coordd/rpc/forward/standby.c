@@ -13,7 +13,7 @@ enum {
     ADMITTED_EIGHTHS = 4,
     KEPT_EIGHTHS = 5,
     TEND_MS = 250,
-    REVIEW_MS = 5000, /* a quota may have been lowered */
+    REVIEW_MS = 5000, /* the interval of checks for a quota that has been lowered */
 };
 
 static const char no_room[] = "this server has no room for a standby connection";

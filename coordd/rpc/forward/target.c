@@ -14,7 +14,7 @@
 
 enum {
     NEW_LEADER_MS = 1000, /* a new leader gets calls for this long before it shows a quorum */
-    LAST_ANSWER_MS = 100, /* for an Execute at a former leader, which may have handed over */
+    LAST_ANSWER_MS = 100, /* how long an Execute still waits for the answer of a former leader */
 };
 
 void forward_wake_at(struct rpc *rpc, int64_t at_ns)
