@@ -205,8 +205,8 @@ static void announce(const struct new_epoch *n, const struct newest_backup *b,
                              "outlasts the wait may still believe that it holds a lock"));
 }
 
-/* Returns when the backup was written. The result is corrected if the writer's clock was unset or
- * ahead. */
+/* Returns when the backup was written, or the current time if there is none. The result is
+ * corrected if the writer's clock was unset or ahead. */
 static uint64_t written_ms(const struct newest_backup *b)
 {
     uint64_t now_ms = (uint64_t)clock_wall_ms();

@@ -71,7 +71,8 @@ bool epoch_poll_is_complete(const struct epoch_poll *c, int64_t now_ns);
 /* Lists this server's entry, and then the recent ones of other members. Returns their count. */
 uint32_t epoch_poll_list(const struct epoch_poll *c,
                          const struct epoch_poll_entry *ret[1 + EPOCH_POLL_MAX]);
-/* Returns whether the server of entry `e` has answered at this address. */
+/* Returns whether the server of entry `e` is the last that answered at this address, and no
+ * connection was refused there since. */
 bool epoch_poll_is_at(const struct epoch_poll *c, const struct epoch_poll_entry *e,
                       const char *address);
 

@@ -27,7 +27,7 @@ enum {
     OBSTACLE_MS = 2000, /* after a founding that was not possible */
     LOOK_MS = 100,      /* between two looks at a member's replica */
     STRANDED_MS = 1000, /* a member asks the seats after this time without a leader */
-    COMPARE_MS = 5000,  /* between a leader's passes, which compare the settings */
+    COMPARE_MS = 5000,  /* between a leader's passes, while no seat's settings differ */
     CALLED_MS = 100,    /* replaces COMPARE_MS while `is_called` */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,

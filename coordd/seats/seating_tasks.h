@@ -33,7 +33,7 @@ struct seating {
     struct epoch_claim claim;
     struct fullest_backup fullest; /* this seat's, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
-    /* An empty server has asked since the last pass began. Only a seat on disk sets this. */
+    /* A server that may be empty has asked since the last pass began. Only for a seat on disk. */
     bool is_called;
     bool has_asked_as_leader;
     enum activity activity;

@@ -1,8 +1,9 @@
 /* activity.h - what a member's clients ask for, and how long their writes take (`coordctl top`).
  *
- * No decision depends on these figures. Counters are always kept. A leader updates the histogram
- * and the slowest writes once for each of its batches. The busiest sessions and paths are sampled
- * only while somebody asks for them. All tables have a fixed size. */
+ * Counters are always kept; the replica also uses `reads` and `writes` to notice that clients are
+ * idle. A leader updates the histogram and the slowest writes once for each of its batches. The
+ * busiest sessions and paths are sampled until ACTIVITY_SAMPLING_MS after somebody last asked for
+ * them. All tables have a fixed size. */
 #ifndef COORD_SERVICE_ACTIVITY_H
 #define COORD_SERVICE_ACTIVITY_H
 

@@ -132,7 +132,7 @@ void audit_step_down(struct service *sv, const char *who, uint32_t to)
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
 }
 
-/* Fields of type bytes hold the join token, and are left out. */
+/* Fields of type bytes are left out, because they may hold the secret of a join token. */
 static void put_argument(struct buffer *entry, const ProtobufCMessage *m,
                          const ProtobufCFieldDescriptor *f)
 {

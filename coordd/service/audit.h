@@ -11,8 +11,8 @@ void audit_denied(struct service *sv, const char *who, const char *op, const cha
                   const char *list);
 void audit_applied(struct service *sv, const struct state_audit *applied);
 void audit_step_down(struct service *sv, const char *who, uint32_t to);
-/* Writes the audit entry for an accepted Admin request. `invited` is the member id that the request
- * created, or 0. */
+/* Writes the audit entry for an accepted Admin request. `invited` is the id of the member that it
+ * invites, or 0. */
 void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *request,
                  uint32_t invited);
 

@@ -50,7 +50,7 @@ static bool passes_window(const struct service *sv, const struct watch *w, struc
 bool folder_events_complete(const struct service *sv, const struct watch *w, struct slice folder,
                             struct event_text *event)
 {
-    /* Today's access lists select the events, so a later list may hide a part of this revision. */
+    /* The current access lists select the events, so a newer list may hide some of the revision. */
     if (state_history_acl_changed_since(sv->state, event->revision) ||
         !acl_allows(sv->state, w->stream->principal, folder, ACL_READ) ||
         !passes_window(sv, w, folder, event))

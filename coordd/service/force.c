@@ -2,10 +2,10 @@
  *
  * From LEVEL_ACCESS on, the state checks the grant. Below that level, the command revokes whichever
  * grant holds the lock when it is applied. So the leader queues it only while the named grant holds
- * the lock, and no queued or proposed command may end that grant. A grant ends when its own session
- * releases the lock, deletes the node or ends. Later commands are ordered after the ForceUnlock. A
- * new leader cannot insert a command before it either, because it keeps our slots or leaves them
- * empty. */
+ * the lock, and no queued or proposed command may end that grant. At those levels, only a command
+ * of the holder's session, or that session's expiry, can end it (state_may_end_grant). Later
+ * commands are ordered after the ForceUnlock. A new leader cannot insert a command before it
+ * either, because it keeps our slots or leaves them empty. */
 #include <string.h>
 
 #include "coordd/service/inner.h"

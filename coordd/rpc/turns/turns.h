@@ -116,7 +116,7 @@ struct turns {
 
     struct turns_tally period; /* covers more than a horizon; for the limit on the count */
     int64_t turns_ns;          /* the sum of the times that turns used the line in this period */
-    bool was_full;             /* a stream had to wait in this period */
+    bool was_full;             /* a waiter found no room in this period */
     uint64_t last_bytes_s;     /* the throughput of the period before */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     uint64_t largest_bytes;    /* the size of the largest turn at the last look */

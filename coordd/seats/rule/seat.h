@@ -55,7 +55,7 @@ bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b);
 
 /* The phase of a seat. The numbers are sent to other servers. */
 enum seat_phase {
-    SEAT_SILENT = 0,   /* no answer */
+    SEAT_SILENT = 0,   /* no usable answer */
     SEAT_EMPTY = 1,    /* holds nothing */
     SEAT_CLAIMING = 2, /* holds nothing, and may be about to found the cell */
     SEAT_LEARNER = 3,  /* a member that has never had a vote */
