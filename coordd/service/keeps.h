@@ -2,7 +2,7 @@
  *
  * A leader advances the clock by its monotonic time alone, and writes readings to the log. The
  * next leader continues from the last reading. Wall clocks measure only how old that reading was
- * when this member applied it: milliseconds, unless the member was down or cut off.
+ * when this member applied it: milliseconds, unless the member was down or lagged behind.
  *
  * Invariant: the clock advances no faster than time, unless the slowest wall clock that a new
  * leader knows is ahead of the fastest that its predecessor knew. */

@@ -82,7 +82,7 @@ void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice
     struct lease *l = leases_find(sv, session);
     struct client_stream *s = live(sv, id), *old;
 
-    if (l == NULL) /* the log is being loaded */
+    if (l == NULL) /* link_serve has not been called yet */
         return;
     if ((old = streams_find(sv, l->stream)) != NULL)
         streams_end(sv, old, STREAM_STATUS_OK, "another link took the session over");
@@ -115,8 +115,8 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
-    /* All servers must give the same answer, so this is the text of release 0.3.0. The library
-     * tells the user the real cause. */
+    /* All servers must give the same answer, so this is the text of release 0.3.0. For a
+     * transient lock, the library tells the user the real cause. */
     if (level_needed(c) > status_members(sv)->level)
         return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;

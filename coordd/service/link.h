@@ -18,7 +18,8 @@
 struct link_host {
     struct cell_config members;
     uint32_t linked; /* the connected members, as a mask by index in `members` */
-    /* Each member's highest feature level, by place; 0: not connected. */
+    /* Each member's highest feature level, by place. It is 0 if the member is not connected, and
+     * LEVEL_BOUNDS until a connected member has reported it. */
     uint32_t program_levels[CELL_MEMBERS_MAX];
     uint32_t stored_level;
     bool holds_level;
@@ -26,8 +27,8 @@ struct link_host {
     void (*view)(void *context, struct replica_view *ret);
     /* Returns the replica's status, which is borrowed until the next call. */
     Coord__V1__ByzantineStatus *(*status)(void *context);
-    /* Reports that the timer of an ExpireSession or EndLockDelay has run out. It is called every
-     * 250 ms until the timer restarts, or the session or delay is gone. */
+    /* Reports that the timer of an ExpireSession or EndLockDelay has run out. It is called again
+     * about every LEASE_SLACK_MS, until the timer restarts or the session or delay is gone. */
     void (*over)(void *context, const Coord__V1__Command *command);
 };
 

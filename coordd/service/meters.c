@@ -203,9 +203,9 @@ static bool is_over_memory(struct service *sv, const char *principal, char *why,
     return true;
 }
 
-/* Returns true, and refuses the write, if the principal is over its memory limit. Only a write can
- * free stored answers. So one that frees them all passes, unless it is an Acquire or its stream has
- * another write pending. */
+/* Returns true, and refuses the write, if the principal is over its memory limit and the write is
+ * not exempt. Only a write can free stored answers. So freeing them all makes a write exempt,
+ * unless it is an Acquire or its stream has another write pending. */
 static bool lacks_memory(struct service *sv, struct client_stream *s,
                          const Coord__V1__Command *command)
 {

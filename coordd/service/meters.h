@@ -11,15 +11,15 @@
 struct client_stream;
 struct service;
 
-/* For this long after an Attach, a watch that may be resuming is not throttled, nor refused if its
- * session may have had that many. So watches survive a change of leader, even above a quota that
- * was lowered. */
+/* For this long after an Attach, a watch that may be resuming is not throttled. It is also exempt
+ * from the quota on watches if its session may have had more watches than the stream has now. So
+ * watches survive a change of leader, even above a quota that was lowered. */
 enum { METERS_RESUME_MS = 10000 };
 
 struct meters {
-    bool active; /* a principal has a quota */
+    bool active; /* this member leads a Paxos cell, and a principal has a quota */
     struct avl by_principal;
-    uint64_t first_own_session; /* the first session id of this term; 0: not leading */
+    uint64_t first_own_session; /* the first session id of this term; 0: no Paxos term runs */
     size_t sweep_at_count;      /* idle meters are freed when the count of meters reaches this */
 };
 

@@ -111,7 +111,8 @@ void service_flush(struct service *sv)
     streams_flush(sv);
 }
 
-/* The limit leaves most of the queue to clients' commands when many timers expire. */
+/* True if the timers' queued commands weigh less than one turn. Only the extra work of heavy
+ * commands counts (state_command_weight), so this does not limit the number of ordinary ones. */
 bool timers_have_room(const struct service *sv)
 {
     return sv->queue.timer_work < sv->budget.turn;
@@ -128,7 +129,8 @@ void service_end_step(struct service *sv)
 
     if (sv->leading)
         out->wake_at_ns = ns_min(out->wake_at_ns, sv->progress_at_ns);
-    /* During a hand-over no lease, delay or kept lock expires. That is left to the next leader. */
+    /* During a hand-over, the timers of leases, delays and kept locks do not fire. They are left to
+     * the next leader. */
     if (sv->leading && !sv->handing_over && timers_have_room(sv))
         out->wake_at_ns = ns_min(ns_min(out->wake_at_ns, sv->keeps.due_ns),
                                  ns_min(leases_wake_at(sv), delays_wake_at(sv)));

@@ -7,7 +7,8 @@
 #include "libcoord/base/check.h"
 
 enum {
-    /* With this many commands in flight, a batch waits for a whole round trip. */
+    /* With a distant quorum, the wait for an extra slot (due_ns) reaches a whole round trip at this
+     * many commands in flight. */
     SLOTS_FULL_LOAD = 2048,
 };
 

@@ -1,4 +1,4 @@
-/* audit.c - the audit log's entries for a ZooKeeper write, one for each change. */
+/* audit.c - the audit log's entries for a ZooKeeper write, one for each change up to a limit. */
 #include "coordd/contract/audit_entry.h"
 #include "coordd/service/zookeeper/inner.h"
 
