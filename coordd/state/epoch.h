@@ -1,8 +1,9 @@
 /* epoch.h - turns a restored or recovered state into the first state of a new epoch.
  *
- * An epoch is a Unix time in seconds. Its counters start at epoch * 2^20. No counter grows by 2^20
- * in a second, so they start above every number of earlier epochs, including lost ones. That
- * argument fails after an epoch that began ahead of the clock; the next one then leaps.
+ * An epoch is a Unix time in seconds. Its counters start at epoch * 2^20. Counters grow too slowly
+ * to overtake 2^20 times the clock, so they start above every number of earlier epochs, including
+ * lost ones. That argument fails if the counters are already ahead of the clock. The next epoch
+ * then begins ahead of it too, usually by a leap (epoch_leap).
  *
  * Clients of the earlier epoch may still believe that they hold locks. Unless the wait is turned
  * off, one killed session stands in for all of theirs, and the cell serves no client until it has

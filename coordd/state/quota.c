@@ -62,7 +62,7 @@ struct quota *quota_along(const struct state *s, struct slice path, const struct
     return q;
 }
 
-/* Looks the patterns up in the order of who_rank, so the cost does not grow with their number. */
+/* Looks the patterns up in the order of who_rank, instead of trying to match each quota. */
 const struct quota *quota_of_principal(const struct state *s, struct slice principal)
 {
     uint8_t pattern[WHO_BYTES_MAX + 1];

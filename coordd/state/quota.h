@@ -128,8 +128,8 @@ bool quota_names_later_kind(const Coord__V1__Quota *c);
 /* True if the principal is limited to a share of the cell. Operators are not. Nor is `anonymous` in
  * a cell without access lists, where it stands for everybody. */
 bool quota_has_share(const struct state *s, const char *principal);
-/* True if shares can limit this kind of command. They do only if the leader has set
- * Command.level. */
+/* True if this kind of command is checked against a share when it is applied. That happens only if
+ * the leader has set Command.level. */
 bool quota_needs_level(const Coord__V1__Command *c);
 /* Returns ERR_QUOTA if creating the last `nodes` components of `path`, and growing its content by
  * `bytes`, would exceed a quota. */

@@ -90,7 +90,7 @@ static enum err judge_own_share(struct step *step, enum usage usage, struct pool
 }
 
 /* Lists and quotas have no owner, so the share belongs to the largest subtree around `path` that
- * the principal administers. `count` walks that subtree, so it is called only once about three
+ * the principal administers. `count` walks that subtree, so it is called only after about three
  * quarters of the pool are used. */
 static enum err judge_subtree_share(struct step *step, struct slice path, struct pool p,
                                     uint64_t (*count)(const struct state *, struct slice))

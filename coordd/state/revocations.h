@@ -8,8 +8,8 @@
  * result of adding them does not depend on their order or on repetitions. The state has one set,
  * and each replica has another for what it has heard of (coordd/replica/sharing.h).
  *
- * Invariants: series rise, and the bounds hold. An entry is replaced only by a higher one of its
- * series, and dropped only to make room after its CA has expired. */
+ * Invariants: a set is sorted by series, and is within the limits below. An entry is replaced only
+ * by a higher one of its series, and dropped only to make room after its CA has expired. */
 #ifndef COORD_STATE_REVOCATIONS_H
 #define COORD_STATE_REVOCATIONS_H
 
@@ -38,7 +38,7 @@ struct revocation {
 struct revocations {
     struct revocation *list[REVOCATIONS_MAX]; /* owned */
     uint32_t count;
-    uint64_t changes; /* the number of changes in this process; not replicated */
+    uint64_t changes; /* the number of entries ever added to this set; not replicated */
 };
 
 enum revocation_verdict { REVOCATION_NEW, REVOCATION_KNOWN, REVOCATION_NO_ROOM };

@@ -17,8 +17,8 @@ enum {
      * SYSTEMERROR. */
     ACLS_BYTES_MAX = 1024 * 1024,
     ACL_ENTRY_BYTES = 12, /* an entry's size without its scheme and id */
-    /* A multi is applied in one step. With more parts than `zkCli deleteall` sends, the weight of
-     * their paths is limited; beyond it SYSTEMERROR. */
+    /* A multi is applied in one step. So it gets SYSTEMERROR if it has more parts than `zkCli
+     * deleteall` sends, and their paths weigh more than MULTI_WEIGHT_MAX. */
     MULTI_PARTS_FREE = 1000,
     MULTI_WEIGHT_MAX = 1024 * 1024,
     WHY_BYTES = 200,
@@ -91,8 +91,8 @@ static bool add_entry(struct building *b, part_message *part, struct zk_acl_entr
     return true;
 }
 
-/* Replaces an entry of the scheme `auth` with one entry for each identity that the connection has
- * authenticated. */
+/* Replaces an entry of the scheme `auth` with one entry for each digest, x509 or sasl identity of
+ * the connection. */
 static bool add_own_entries(struct building *b, part_message *part, uint32_t perms,
                             size_t *text_bytes)
 {

@@ -249,8 +249,8 @@ static enum err check_import(const Coord__V1__ZooKeeperImport *c, const struct c
     return check_path(c->root, k);
 }
 
-/* A leap of the revision needs an admin of the root, because it drops the whole cell's history, and
- * cannot be undone. */
+/* A leap of the revision needs an admin of the cell's root, because it drops the whole cell's
+ * history, and cannot be undone. */
 static enum err may_import(struct step *step, const Coord__V1__ZooKeeperImport *c)
 {
     if (c->above_zxid >= step->state->revision && need(step, "/", ACL_NAMED_ADMIN) != ERR_OK)

@@ -177,8 +177,8 @@ void znode_put_value(const struct znode *z, struct buffer *value)
     buffer_put(value, z->fields.acl->bytes, z->fields.acl->length);
 }
 
-/* The ACL counts for each node that shares it, as it does in a checkpoint. So does a long path,
- * which is the key of up to three records. */
+/* A znode's size includes its ACL even if that is shared, as in a checkpoint. A long path counts
+ * three times, because it is the key of up to three records. */
 uint64_t znode_bytes(const struct znode *z)
 {
     return sizeof *z + z->fields.acl->length +

@@ -35,7 +35,7 @@ enum {
     /* The total size of an ACL's schemes and ids; more get INVALIDACL. */
     ZK_ACL_BYTES_MAX = 64 * 1024,
     ZK_FRAME_BYTES_USUAL = 1048575, /* ZooKeeper's default limit for a request */
-    /* Below this feature level, a tree has the limits of the cell, and no `sasl` ACL. */
+    /* Below this feature level, limits_hard applies to a tree, and it has no `sasl` ACL. */
     ZK_LARGE_LEVEL = 5,
     /* The limit on a node's data and on a request's frame, so that they fit into a message. */
     ZK_DATA_BYTES_MAX = 3 * 1024 * 1024,
