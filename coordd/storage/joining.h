@@ -26,8 +26,8 @@ MUST_USE enum store_result joining_begin(struct joining *j, const char *director
                                          size_t why_bytes);
 /* Releases the lock and the space, and keeps the incarnation. */
 void joining_end(struct joining *j);
-/* Like joining_end, but also removes the files `joining` and `lock` unless `resumed` is set, and
- * the directories that this run created. */
+/* Like joining_end, but also removes the directories that this run created, if they are empty. If
+ * `j` holds the lock and `resumed` is not set, it first removes the files `joining` and `lock`. */
 void joining_undo(struct joining *j);
 
 #endif

@@ -17,8 +17,8 @@ MUST_USE int page_cache_reload(int fd);
 /* Does the same for a path. A missing file is no error. Like any close of a file, this releases
  * the POSIX locks that the process has on it. */
 MUST_USE enum store_result page_cache_reload_path(const char *path, char *why, size_t why_bytes);
-/* Returns whether a reload in this process could not ask which pages are cached. Such a reload
- * rewrites the whole file, or nothing if the free space is less than the file's size. */
+/* Returns whether a reload in this process was refused mincore, which tells what is cached. Such a
+ * reload rewrites the whole file, or nothing if the free space is less than the file's size. */
 bool page_cache_was_mincore_refused(void);
 /* Appends what the disk has of the file `from` to `to`. It needs no right to write `from`. Returns
  * 0 or an errno. */

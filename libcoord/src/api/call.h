@@ -9,8 +9,8 @@
  *                 callback queue, after the events that arrived before the answer.
  *
  * After CALL_PENDING the call belongs to another thread and must not be touched. Steps run without
- * locks, and every step runs, also after an error. Only the first may use the caller's arguments.
- */
+ * the group's mutex, and every step runs, also after an error. Only the first may use the caller's
+ * arguments. */
 #ifndef LIBCOORD_CALL_H
 #define LIBCOORD_CALL_H
 
@@ -24,8 +24,8 @@ enum { CALL_STEPS_MAX = 6 }; /* the most steps that are scheduled at a time */
 /* Runs one step of a call. `e` and the thread's error detail are the outcome of the previous
  * step. */
 typedef coord_error call_step(struct call *c, coord_error e);
-/* Copies the results from a successful answer. Returns false if the answer is incomplete. It may
- * run under the group's mutex, so it must not take that. */
+/* Copies the results from an answer, which is successful unless c->takes_refusals is set. Returns
+ * false if the answer is incomplete. It may run under the group's mutex, so it must not take it. */
 typedef bool call_take(struct call *c, const Coord__V1__Answer *answer);
 /* Returns the outcome of a wait, or CALL_PENDING. Runs under session.mutex. */
 typedef coord_error call_condition(const struct call *c);
@@ -92,7 +92,7 @@ struct call {
     bool in_order;       /* as in struct client_event */
     bool holds_another;  /* as in struct client_event */
     bool takes_refusals; /* `take` also sees an answer that is not OK */
-    bool reports_later;  /* an immediate error also goes to `done` */
+    bool reports_later;  /* `done` gets even an immediate error, unless the group is closed */
 
     call_step *steps[CALL_STEPS_MAX];
     uint32_t steps_count;
@@ -174,8 +174,8 @@ coord_error call_watch(struct call *c, const Coord__V1__Watch *watch, call_take 
 /* Sends the Release of a revoked lock, and waits for the answer. */
 coord_error call_let_go(struct call *c, const Coord__V1__Write *write);
 coord_error call_close(struct call *c);
-/* Returns the outcome of an answer that did not come through the session. Passes a successful one
- * to `take`, which may be NULL. */
+/* Returns the outcome of an answer from the cache, or to a request outside the session. Passes a
+ * successful one to `take`, which may be NULL. */
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
 /* Returns the cause (cause.h) of a server's refusal, or 0. */
 unsigned answer_cause(const Coord__V1__Answer *a);

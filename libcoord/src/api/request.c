@@ -183,7 +183,8 @@ static bool reads_own_answer(const struct call *c, const struct client_event *ev
            !s->route.begins && list_empty(&s->calls.waiters);
 }
 
-/* A cancelled call sends nothing more, except a release, which the application cannot repeat. */
+/* A cancelled call sends nothing more, except a release or a close, which the application cannot
+ * repeat. */
 coord_error call_submit(struct call *c, struct client_event *event)
 {
     struct coord_session *s = c->session;

@@ -1,7 +1,7 @@
 /* fields.h - reads the few fields that the jury needs, in place.
  *
- * A liar's message is thus never unpacked and allocates nothing, and reports are compared as the
- * bytes that arrived. */
+ * So the jury does not unpack a liar's message, and it compares reports as the bytes that
+ * arrived. */
 #ifndef LIBCOORD_JURY_FIELDS_H
 #define LIBCOORD_JURY_FIELDS_H
 

@@ -55,7 +55,7 @@ struct jury {
     struct beats beats;
     uint64_t keys[JURY_MEMBERS];   /* each member's latest key */
     uint32_t outvoted;             /* a bit for each member that jury_outvoted has yet to return */
-    struct buffer agreed, message; /* the last results */
+    struct buffer agreed, message; /* hold what jury_next and jury_outgoing last returned */
 };
 
 struct jury *jury_new(uint32_t round_trip_ms)
@@ -256,8 +256,9 @@ static uint32_t count_undecided(const struct jury_link *l)
     return count;
 }
 
-/* Returns whether the link is of no more use. If reports differ, it stays until it can show who is
- * outvoted. The stall timer runs meanwhile, because two members have answered. */
+/* Returns whether the link is of no more use. If reports differ and no three are equal, the link is
+ * kept while three equal ones are still possible, because they show who is outvoted. The stall
+ * timer runs meanwhile, because two members have answered. */
 static bool is_hopeless(const struct jury_link *l, struct count c)
 {
     const bool seeks_dissenter = c.equal < c.given && c.equal < DISSENT_QUORUM;

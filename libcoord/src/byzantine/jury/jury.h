@@ -37,7 +37,7 @@ enum {
 /* Who speaks on a connection, according to the server's certificate. */
 struct jury_speaker {
     uint32_t member;
-    uint64_t key; /* a checksum of its public key, not 0; a replacement changes it */
+    uint64_t key; /* a checksum of its public key; not 0 for a member. A replacement changes it */
 };
 
 struct jury;
