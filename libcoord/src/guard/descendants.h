@@ -2,8 +2,8 @@
  *
  * The job is the command's session (setsid(2)), each session that has a child of one of the job's
  * processes, and the pinned sessions: those that a signal may have orphaned. The other descendants
- * are daemons. In a closed job, no further session becomes one. Once the command has exited by
- * itself, a parent in the command's session no longer keeps another session in the job.
+ * are daemons. In a closed job, no further session becomes a daemon. Once the command has exited
+ * by itself, a parent in the command's session no longer keeps another session in the job.
  *
  * The guardian of a nested `coordctl lock` is only continued and waited for: it ends its own job
  * once its coordctl is dead. So does the init of a contained command, which has the guardian's

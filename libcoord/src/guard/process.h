@@ -34,8 +34,8 @@ void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignor
 /* A guardian or witness acts on its arguments, so it checks them with these functions. */
 int descriptor_of(const char *text); /* -1 if it is no number */
 bool is_set_id(void);                /* started set-ID, or the real and effective IDs differ */
-/* Returns whether `fd` is a pipe that this user created, as the library passes it. It is always
- * false in a set-ID program. */
+/* Returns whether `fd` is above 2 and is a pipe that this user owns. It is always false in a set-ID
+ * program. */
 bool is_own_pipe(int fd);
 _Noreturn void refuse_internal_use(const char *argument);
 

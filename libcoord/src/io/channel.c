@@ -2,8 +2,8 @@
  *
  * One mutex guards a channel and its streams. An application thread writes to the socket itself,
  * which saves a wake-up. It may also borrow the socket to read an answer. Only the polling thread
- * connects and closes. nghttp2's callbacks only queue tasks, so nothing is flushed or freed inside
- * them.
+ * connects and closes. on_message and on_end only queue their results, so no channel or stream is
+ * flushed or freed inside nghttp2.
  *
  * A channel is referenced by its owner, by itself until it is closed, by each stream, by a
  * borrower, and by its queued task. A stream is referenced by its owner, and by itself until `end`
@@ -51,7 +51,7 @@ struct channel {
     struct h2 h2;
     struct jury_speaker speaker; /* as in struct tls; constant once a byte has arrived */
     struct buffer out;           /* frames that the socket has not taken */
-    int64_t heard_ns;            /* the time of the last read, connect or TLS handshake */
+    int64_t heard_ns;            /* the connect, the TLS handshake, or the last read once ready */
     int64_t ready_ns;
     int64_t upload_ns;     /* as in struct stream_transfers */
     int64_t pinged_ns;     /* when a PING was sent; 0: none since heard_ns */

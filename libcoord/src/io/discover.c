@@ -21,8 +21,9 @@ enum {
     DISTANT_MS = 250,     /* after a slower first answer, the round trip time is measured */
     FORWARDING_LEVEL = 6, /* from this feature level on, all members forward */
     /* An endpoint may be a load balancer, and only some of its servers may refuse this client or
-     * lack its cell. So each of the first REFUSALS_DOUBTED refusals is retried on a new connection.
-     * After that, a new connection is made once in each REDIAL_MS. */
+     * lack its cell. So a refused call is retried on a new connection, until there have been
+     * REFUSALS_DOUBTED refusals. Then discovery gives up if is_refused, and otherwise redials once
+     * in each REDIAL_MS. */
     REFUSALS_DOUBTED = 12,
     REDIAL_MS = 1000,
 };

@@ -50,7 +50,7 @@ struct h2_call {
     unsigned cause;        /* the cause (cause.h) of its failure, or 0; set at its end */
     int status;            /* the gRPC status, once the server has ended the call */
     struct response response;
-    int64_t transfer_ns; /* when a part of a message last arrived, and not all of it; or 0 */
+    int64_t transfer_ns; /* when a part of a split message last arrived, or 0 */
 };
 
 /* These callbacks must not call functions of this file. */
