@@ -11,8 +11,8 @@
  * or wait for a thread that does. */
 #define AT_LOAD __attribute__((constructor(101)))
 
-/* Starts a thread that blocks all signals except faults, so that the application's threads get
- * them. Returns 0 or an errno value. */
+/* Starts a thread that blocks all signals except faults, so that asynchronous signals go to the
+ * application's threads. Returns 0 or an errno value. */
 int thread_spawn(pthread_t *ret, void *(*run)(void *), void *argument);
 /* Initializes a condition variable on CLOCK_MONOTONIC, as cond_wait_until needs. */
 void cond_init(pthread_cond_t *cond);

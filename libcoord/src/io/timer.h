@@ -46,8 +46,8 @@ struct timer {
  * be NULL if only the polling thread frees the timer's owner. */
 void timer_init(struct timer *t, struct timers *all, void (*fire)(struct timer *t),
                 atomic_uint *references);
-/* Sets the timer to fire no later than at_ns; 0 means now. An earlier setting stays, which costs
- * one comparison, so `fire` must expect to be early and set the timer again. */
+/* Sets the timer to at_ns; 0 means now. If it is set to an earlier time already, that time stays,
+ * so `fire` must expect to be early and set the timer again. */
 void timer_set(struct timer *t, int64_t at_ns);
 void timer_cancel(struct timer *t);
 

@@ -17,7 +17,7 @@ struct tls {
     bool established;                /* the handshake is over */
     uint32_t member; /* once established: N for member N of a Byzantine cell; else 0 */
     uint64_t key;    /* with `member`: as in struct jury_speaker */
-    bool rejected;   /* the connection failed, and another attempt would fail in the same way */
+    bool rejected;   /* the server's certificate was refused, or the server does not speak TLS */
     char failure[DETAIL_BYTES]; /* "" until the connection fails */
     unsigned cause;             /* the cause (cause.h) that goes with `failure` */
 };

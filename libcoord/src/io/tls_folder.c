@@ -313,8 +313,8 @@ static const char *setting(const char *given, const char *variable)
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-/* Returns an absolute copy of the path. Symbolic links stay unresolved, because a renewal may
- * switch one. */
+/* Returns a copy of the path, made absolute unless getcwd fails. Symbolic links stay unresolved,
+ * because a renewal may switch one. */
 static char *absolute(const char *path)
 {
     char *directory = path[0] != '/' ? getcwd(NULL, 0) : NULL, *joined;

@@ -9,7 +9,7 @@
 
 #include "libcoord/src/ops/ops.h"
 
-/* The first and the longest pause before a failed call is repeated. */
+/* The first and the largest upper bound of a random pause (keeper_next_pause_ms). */
 enum { KEEPER_PAUSE_MS_MIN = 50, KEEPER_PAUSE_MS_MAX = 2000 };
 
 struct keeper_reports {
@@ -23,7 +23,7 @@ struct keeper_reports {
 };
 
 struct coord_keeper {
-    /* One for the application, and one for each call, session, loan and task. */
+    /* One for the application, and one for each call, session, loan, task and posted stop. */
     atomic_uint references;
     pthread_mutex_t mutex;
     pthread_cond_t changed;        /* signals a new session, a stop, a close or a callback's end */

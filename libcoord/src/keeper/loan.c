@@ -11,7 +11,7 @@
 
 enum {
     NOTICE_MS = 2000,  /* a waiting thread reports this often that its cell is not found */
-    FAREWELL_MS = 400, /* a resignation and a close wait under a second, plus round trips */
+    FAREWELL_MS = 400, /* the base of keeper_farewell_ms, which adds 3 round trips */
 };
 
 int64_t keeper_farewell_ms(const coord_keeper *k)
@@ -30,8 +30,8 @@ void keeper_stop_session(coord_session *s)
     coord_session_interrupt(s);
 }
 
-/* The first thread that sees a stop carries it out, so no interrupt comes after the
- * coord_session_resume of a thread that was told. The mutex is held. */
+/* Carries out a requested stop, once. This runs before a thread is told of the stop, so that its
+ * interrupt cannot come after that thread's coord_session_resume. The mutex is held. */
 static void carry_out_stop(coord_keeper *k)
 {
     if (!k->stopped && atomic_load(&k->stop_wanted)) {

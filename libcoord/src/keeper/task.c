@@ -67,7 +67,7 @@ static bool run(coord_task *t, const struct task_step *step)
     struct call *c = call_new(on_done, t);
     c->essential = c->reports_later = true;
     coord_error e = call_begin(c, t->session, COORD_FOREVER);
-    if (e == COORD_OK && step != &pausing) /* the path may name another cell */
+    if (e == COORD_OK && step != &pausing) /* path_take can fail, but a pause must not */
         e = path_take(c->client, "path", t->path, &c->path);
     if (call_run(c, e != COORD_OK ? e : step->begin(c, t)) == COORD_OK)
         t->step = step;

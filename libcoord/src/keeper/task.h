@@ -7,7 +7,7 @@
  * keeper.mutex guards all fields. The functions of a kind need it, and so do those here except
  * keeper_task_start.
  *
- * Invariant: a task has at most one call in flight, and keeps its session until that call ends. */
+ * Invariant: a task has at most one `step` in flight, and keeps its session until that ends. */
 #ifndef LIBCOORD_KEEPER_TASK_H
 #define LIBCOORD_KEEPER_TASK_H
 
@@ -15,7 +15,8 @@
 
 enum { KEEPER_TASKS_MAX = 1024 }; /* per keeper; one more is COORD_ERR_QUOTA */
 
-/* Starts the work of `c`, which has begun in the task's session and has the task's path. */
+/* Starts the work of `c`, which has begun in the task's session. For the steps of a task_kind,
+ * c->path is the task's path. */
 typedef coord_error task_begin(struct call *c, coord_task *t);
 /* Takes the result of that call. Returns COORD_OK, or an error if the call must be repeated. */
 typedef coord_error task_take(coord_task *t, const coord_result *result);
@@ -53,7 +54,7 @@ struct coord_task {
     uint64_t revision;         /* of the last update, or of a follower's last view */
     uint64_t changed_revision; /* of the last event that calls for an update */
     int64_t behind_since_ns;   /* when it began to wait for an update, or 0 */
-    uint64_t instance;         /* of the node that it has created, or 0 */
+    uint64_t instance;         /* of the ephemeral node that it wrote last, or 0 */
 
     /* These fields are used by the task's kind. */
     coord_view_callback *on_view;

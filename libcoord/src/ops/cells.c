@@ -21,7 +21,8 @@ struct cell_poll {
     char why[DETAIL_BYTES];
 };
 
-/* Adds a row unless the listing has it already: a server may answer at two addresses. */
+/* Adds a row unless the listing has this member of this cell already: a server may answer at two
+ * addresses. A row without a member id is always added. */
 static void add(coord_cell_listing *l, const char *address, const Coord__V1__ServedCell *from)
 {
     coord_cell_info row = {.member = from->member};

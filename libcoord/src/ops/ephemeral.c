@@ -57,7 +57,7 @@ static coord_error found(struct call *c, coord_error e)
     return op_put(c, slice_of(node->bytes, node->length), &o);
 }
 
-/* Returns the oldest waiting or running set of `path`, or NULL. session.mutex is held. */
+/* Returns the oldest unfinished asynchronous set of `path`, or NULL. session.mutex is held. */
 static struct ephemeral *first_of(struct coord_session *s, const char *path)
 {
     for (struct list *at = s->ephemeral_sets.next; at != &s->ephemeral_sets; at = at->next)
