@@ -41,7 +41,8 @@ static coord_error asked(struct call *c, coord_error e)
             why = a->message;
         if (status == ERR_PERMISSION)
             return fail(COORD_ERR_PERMISSION, "%s", why);
-        /* Any other refusal shows that the cell exists. An older member answers INVALID. */
+        /* Any other refusal but UNAVAILABLE shows that the cell exists. An older member answers
+         * INVALID. */
         if (status != ERR_OK && status != ERR_UNAVAILABLE && !f->is_taken)
             return fail(COORD_ERR_NODE_EXISTS, "the cell exists");
         if (a != NULL && status == ERR_NODE_EXISTS &&

@@ -205,7 +205,7 @@ static call_step probe;
 static coord_error try_again(struct call *c, const char *why)
 {
     struct inquiry *q = c->state;
-    /* Keep the earlier reason if the deadline has cut this attempt short. */
+    /* If no change was sent and the deadline has cut this attempt short, keep the old reason. */
     if (!q->retried || q->sent || unary_wait_ms(c->deadline_ns, 1) > 0)
         (void)snprintf(q->why, sizeof q->why, "%s", why);
     q->retried = true;

@@ -32,7 +32,7 @@ struct sessionless {
     uint64_t term; /* the latest term that this request has seen */
     struct leader_search search;
     /* These make up the error if the deadline passes. */
-    char why[DETAIL_BYTES];     /* why the last unanswered attempt failed */
+    char why[DETAIL_BYTES];     /* why a recent attempt got no answer */
     char refusal[DETAIL_BYTES]; /* the message of the last server that put the request off */
     coord_error refused_with;
     int64_t refused_ns;

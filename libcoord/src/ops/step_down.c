@@ -15,7 +15,7 @@
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
-    HEIR_TRIES_MAX = 40, /* refusals of the successor; it gets about 2 s to become ready */
+    HEIR_TRIES_MAX = 40, /* how often the leader may refuse the successor: about 2 s in all */
     HAND_OVERS_MAX = 3,  /* if the same member still leads after these: UNAVAILABLE */
 };
 

@@ -22,7 +22,7 @@ struct survey {
     } answers[CLIENT_SESSION_ADDRESSES_MAX]; /* by address; zero if it did not answer */
     int64_t asked_wall_ms;                   /* when the current round began */
     bool awaited_by_leader;
-    uint32_t named_leader; /* the leader that the member with the highest rank names */
+    uint32_t named_leader; /* the leader named by the highest-ranked member that names one */
     struct rank named_rank, leader_rank;
 };
 

@@ -172,7 +172,7 @@ static coord_error await_change(struct call *c)
 
 static coord_error permit_tried(struct call *c, coord_error e)
 {
-    /* Somebody has locked the permit's node directly. */
+    /* LOCK_HELD: somebody has locked the permit's node since the survey. */
     return e == COORD_ERR_LOCK_HELD ? survey(c, choose_permit) : e;
 }
 

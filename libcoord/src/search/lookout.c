@@ -89,8 +89,7 @@ static struct remote *choose_follower(struct client_search *s, const struct look
     return chosen[0] != NULL ? chosen[0] : chosen[1];
 }
 
-/* Opens a stream to the follower. The old stream ends afterwards, so a connection that both use
- * stays open. */
+/* Opens a stream to the follower, in place of the lookout's old stream if it has one. */
 static void ask(struct client_search *s, struct lookout *l, struct remote *follower)
 {
     uint32_t connection = remote_use(follower);

@@ -29,7 +29,7 @@ void remote_renew(struct remote *r)
 }
 
 /* Dials unless the connection is usable. A full connection is replaced too: proxies allow about 100
- * streams on each, and a session's stream never ends. */
+ * streams on each, and sessions keep theirs open. */
 static void ensure_connection(struct remote *r)
 {
     struct dialled *c = &r->connections[0];

@@ -43,7 +43,7 @@ struct route {
     bool is_proxied;  /* `server` is a proxy */
     bool is_alone;    /* no other route or call used the connection when the stream began */
     bool begins;      /* route_attached has not been called for the stream yet */
-    bool may_detour;  /* a forwarder may still take over */
+    bool may_detour;  /* a forwarder may take over while `begins` is set */
     bool looks_out;   /* the route asks for lookouts; this outlasts a stream */
     int64_t since_ns; /* the time of route_begin */
     int64_t wake_ns;  /* when route_tick is due */

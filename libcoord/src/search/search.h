@@ -24,8 +24,8 @@ enum {
     /* The usual time that an attempt to connect gets before a forwarder, a hedge or another
      * follower is tried. RFC 8305 calls it the connection attempt delay. */
     SEARCH_ATTEMPT_MS = 250,
-    SEARCH_AVOIDED_MS = 10000, /* a failed server is asked last this long, or until it answers */
-    /* Lookouts and hedges stay up to this long after the call that wanted them, to serve the next
+    SEARCH_AVOIDED_MS = 10000, /* see remote_failed_lately */
+    /* Lookouts and hedges that no call needs any more may stay about this long, to serve the next
      * call. */
     SEARCH_LINGER_MS = 2000,
     SEARCH_HEDGES_MAX = 8, /* hedges to one server; a further one replaces the oldest */
@@ -78,9 +78,9 @@ struct remote {
     bool is_misled;         /* a stream on this connection to a proxy has missed the leader */
     bool has_turned_away;   /* a call on this connection has got no usable answer */
     bool forwards;          /* it was asked to forward a session, and so the KeepAlives too */
-    int64_t asked_ns;       /* when the first call after heard_ns began on this connection; or 0 */
+    int64_t asked_ns;       /* if after heard_ns: since when calls have had no answer here */
     int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
-    int64_t dead_end_ns;    /* when remote_misled was first called after led_ns */
+    int64_t dead_end_ns;    /* if after led_ns: when this proxy began to miss the leader */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
     uint32_t superseded;    /* the last connection that was silent while a hedge was not */
 
@@ -147,7 +147,7 @@ struct client_search {
     bool members_forward;   /* the members are assumed to forward, as they do from 0.5.0 on */
 
     struct remote *leader;       /* where the next session or call asks first */
-    struct remote *named_leader; /* the leader that a follower named last */
+    struct remote *named_leader; /* the leader that search_note_leader recorded last */
     int64_t named_leader_ns;
     struct remote *forwarder; /* the last forwarder that was needed, unless it is forgotten */
     bool has_proxy;
@@ -241,7 +241,7 @@ void remote_misled(struct remote *r, uint32_t connection);
 void remote_failed(struct remote *r);
 /* Returns whether the server has failed within SEARCH_AVOIDED_MS, and has sent nothing since. */
 bool remote_failed_lately(const struct remote *r);
-/* Reports that a stream to the server has ended with an error, or that a call has timed out. */
+/* Reports that a call or stream to the server has failed, for example by an error or a timeout. */
 void remote_broke(struct remote *r);
 
 #endif

@@ -59,7 +59,7 @@ void search_set_scarce(struct client_search *s, int64_t until_ns)
     s->scarce_until_ns = until_ns;
 }
 
-/* A client on the leader's machine needs no standby, because a UNIX socket needs no handshake. */
+/* A client that may reach the leader by a UNIX socket keeps no standby. */
 int64_t standby_wanted_from(const struct client_search *s)
 {
     bool is_useful = s->sessions_count > 0 && s->members_forward && s->term != 0 &&

@@ -4,7 +4,7 @@
  * session that waits in silence keeps its link, and meanwhile a follower is asked for the leader of
  * a later term. The answer is only a hint: it moves the link, and the lease does not depend on it.
  *
- * An idle session asks nobody. Its next KeepAlive finds the silence in time. */
+ * An open session without calls or watches asks nobody. Its next KeepAlive finds the silence. */
 #include "libcoord/src/session/session_internal.h"
 
 /* Returns whether the session can look for a successor. A leader before 0.4.0 names no term, so no

@@ -49,7 +49,7 @@ static const char *text_of(const struct watcher *w, enum text_part part)
     return at;
 }
 
-/* Retries last for one lease, because nothing that the witness does matters after that. */
+/* A series of attempts with growing pauses, which ends after one lease. */
 struct retry {
     int64_t until_ns, pause_ms;
 };
@@ -153,8 +153,9 @@ static void clear_after_guardians(struct watcher *w)
     }
 }
 
-/* Waits, and returns true when the holder and its commands are dead, or false if that will never be
- * known. */
+/* Waits until the holder and its commands are dead, and returns true. Once the pipe is closed and
+ * no guardian is watched, it returns false if a command may be alive or the holder lives for
+ * another lease. */
 static bool await_death(struct watcher *w)
 {
     for (;;) {
