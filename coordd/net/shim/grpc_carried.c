@@ -1,9 +1,9 @@
 /* grpc_carried.c - linked into each program that carries gRPC's core in itself.
  *
- * gRPC's core takes its locks through Abseil, which Debian builds with deadlock detection. That
- * records each lock in a graph of the lock order, and costs a tenth of a busy server's CPU time.
- * This file turns it off in the program's own copy. The switch is a C++ function without a C
- * interface, so CoordGrpc.cmake finds its mangled name. */
+ * Debian builds the Abseil that core locks with as if for debugging: each lock is noted in a
+ * graph of who was locked before whom, to find deadlocks, at a tenth of a busy server's
+ * processor time. The program's own copy is told not to. It is C++, and has no C interface:
+ * CoordGrpc.cmake finds its mangled name. */
 #define _GNU_SOURCE
 #include <grpc/grpc.h>
 #include <stdlib.h>
