@@ -152,6 +152,7 @@ static void keep_own_report(coord_member_info *m, const coord_member_info *old)
     memcpy(m->unlinked, old->unlinked, sizeof m->unlinked);
     m->revoked_count = old->revoked_count;
     m->vitals = old->vitals;
+    m->clock_skew_ppm = old->clock_skew_ppm;
     m->cpu_wait_us = old->cpu_wait_us;
     memcpy(m->revocations_hash, old->revocations_hash, sizeof m->revocations_hash);
     free(m->backup_error);

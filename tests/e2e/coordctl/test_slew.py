@@ -41,6 +41,15 @@ class Slew(unittest.TestCase):
             ratio, = (line.split()[1] for line in page if line.startswith(b"coord_clock_skew_ratio"))
         self.assertAlmostEqual(float(ratio), 1, delta=0.2)
 
+    def test_doctor_reports_the_clock_of_a_member_that_answers_before_the_leader(self):
+        with slewed(1, raw=1.1):
+            self.cell = self.enterContext(cell.Cell(members=3, options=cell.STEADY))
+        cell.until(lambda: all("clock-rates-differ" in server.said() for server in self.cell.servers), 30,
+                   "each log names the clock")
+        findings = self.cell.ctl("--endpoints", self.cell.followers()[0].address, "doctor").stdout
+        for member in 1, 2, 3:
+            self.assertIn(f"raw clock of member {member} runs", findings)
+
     def assert_no_session_ends_early(self):
         began = time.monotonic()
         with self.cell.begin("lock", "--ttl", "3s", "/fast") as holder:
