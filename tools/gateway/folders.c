@@ -32,13 +32,15 @@ struct shared_folder {
     struct cell_call call;
     enum { STEP_NONE, STEP_QUEUED, STEP_OPEN, STEP_READ, STEP_CONFIRM } step;
     uint64_t served; /* the call serves the questions up to this number */
-    bool is_dropped; /* it is freed when its call ends */
+    uint64_t waited; /* the questions up to this number have had their turn in the queue of reads */
+    uint64_t evictions_count; /* folders_evictions_count when the watch was asked for */
+    bool is_dropped;          /* it is freed when its call ends */
 };
 
 static struct avl folders;
 static struct list idle = {&idle, &idle}; /* the longest idle first */
 static size_t idle_count, total_bytes;
-static uint64_t questions_count;
+static uint64_t questions_count, evictions_count;
 
 AVL_BY_SLICE(by_path, struct shared_folder, by_path, slice_of_string(element->path))
 
@@ -83,12 +85,16 @@ static void drop_longest_idle(void)
     drop(container_of(list_first(&idle), struct shared_folder, idle_link));
 }
 
-bool folders_drop_idle(void)
+uint64_t folders_evictions_count(void)
 {
-    bool has_any = idle_count > 0;
-    while (idle_count > 0)
+    return evictions_count;
+}
+
+bool folders_evict_idle(uint64_t count_before)
+{
+    for (; idle_count > 0; evictions_count++)
         drop_longest_idle();
-    return has_any;
+    return evictions_count > count_before;
 }
 
 void folders_drop_all(void)
@@ -124,6 +130,8 @@ static void settle(struct shared_folder *f)
         f->step = STEP_QUEUED;
         f->served = questions_count;
         calls_submit_within(&f->call, ms_max(1, first->due_ms - loop_now_ms()));
+        if (first->asked <= f->waited) /* readers that need several calls queue only once */
+            calls_move_to_front(&f->call);
     }
     while (idle_count > FOLDERS_IDLE_MAX || (idle_count > 0 && total_bytes > FOLDERS_BYTES_MAX))
         drop_longest_idle();
@@ -160,8 +168,12 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     if (f->is_dropped)
         return COORD_ERR_CANCELLED;
     f->served = questions_count;
+    const struct folder_reader *first = first_of(&f->asking);
+    if (first != NULL && first->asked > f->waited)
+        f->waited = f->served;
     if (f->watch == NULL) {
         f->step = STEP_OPEN;
+        f->evictions_count = evictions_count;
         folder_unref(f->copy);
         f->copy = folder_new();
         return folder_watch_async(f->copy, session, f->path, true, on_change, deadline_ms,
@@ -224,7 +236,8 @@ static void done(struct cell_call *call, const coord_result *r)
     bool is_confirmed =
         f->step == STEP_CONFIRM && (r->error == COORD_OK || r->error == COORD_ERR_NO_NODE);
     bool is_repeated = (r->error == COORD_ERR_EXPIRED && calls_trouble() != NULL) ||
-                       (f->step == STEP_OPEN && r->error == COORD_ERR_QUOTA && folders_drop_idle());
+                       (f->step == STEP_OPEN && r->error == COORD_ERR_QUOTA &&
+                        folders_evict_idle(f->evictions_count));
     if (f->is_dropped) {
         coord_watch_close(r->watch);
         shared_folder_free(f);

@@ -19,6 +19,7 @@ struct reading {
     coord_watch *watch;          /* owned */
     struct wakeup end;           /* of the wait */
     struct folder_reader shared; /* takes the place of `call` and `watch` once it has joined */
+    uint64_t evictions_count;    /* folders_evictions_count when the watch was asked for */
     bool waits;
     bool is_calling, is_opening;
     bool is_outdated; /* it was woken since the call started */
@@ -156,6 +157,7 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     g->is_outdated = false;
     g->is_opening = g->waits && g->watch == NULL;
     if (g->is_opening) {
+        g->evictions_count = folders_evictions_count();
         uint32_t what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0);
         return coord_watch_open_async(session, q->path, what, on_event, deadline_ms, calls_done,
                                       call);
@@ -193,7 +195,8 @@ static void done(struct cell_call *call, const coord_result *r)
         wake(g);
     } else if (r->error == COORD_ERR_EXPIRED && calls_trouble() != NULL) {
         wake(g); /* in the next session */
-    } else if (g->is_opening && r->error == COORD_ERR_QUOTA && folders_drop_idle()) {
+    } else if (g->is_opening && r->error == COORD_ERR_QUOTA &&
+               folders_evict_idle(g->evictions_count)) {
         wake(g);
     } else if (answer(g->x, r, g->waits)) {
         finish(g);

@@ -2,6 +2,8 @@
 """What a change of a followed folder costs, and what followers do on a thin line or under a quota."""
 
 import concurrent.futures
+import contextlib
+import select
 import signal
 import sys
 import unittest
@@ -20,6 +22,24 @@ with coord.Cell(ttl=60) as cell:
     with cell.elect("/leader", "me"):
         threading.Event().wait()
 """
+
+
+@contextlib.contextmanager
+def held_back(own, gateway):
+    """Yields a function that sends GETs, which the cell answers only after the block."""
+
+    def send(targets):
+        requests = [gateway.send("GET", target, If_None_Match='"1"') for target in targets]
+        gateway.ask("GET", "/readyz")  # the gateway has read the earlier requests
+        return requests
+
+    for server in own.servers:
+        server.pause()
+    try:
+        yield send
+    finally:
+        for server in own.servers:
+            server.resume()
 
 
 class Counted(narrow.NarrowCell):
@@ -164,6 +184,22 @@ class Gateway(Case):
         self.c.set("/f/a", "2")
         self.assertEqual({request.wait().expect(200)["children"][0]["content"] for request in waiting}, {"2"})
 
+    def test_the_requests_for_one_folder_queue_only_once_behind_other_reads(self):
+        self.c.set("/f/a", "1", parents=True)
+        gateway = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--deadline", "60s"))
+        arrivals, order = self.enterContext(select.epoll()), []  # epoll reports sockets in the order of their input
+        with held_back(self.cell, gateway) as send:
+            earlier = send(["/v1/nodes/f/a"] * 32)  # they fill the window of reads
+            waiting = send(["/v1/children/f?wait_ms=50000"] * 100)
+            later = send(["/v1/nodes/f/a"] * 500)
+            requests = {request.link.sock.fileno(): request for request in earlier + waiting + later}
+            for descriptor in requests:
+                arrivals.register(descriptor, select.EPOLLIN | select.EPOLLONESHOT)
+        while len(order) < len(requests):
+            self.assertTrue(ready := arrivals.poll(cell.deadline(30)))
+            order += [requests[descriptor].wait().expect(200) for descriptor, _ in ready]
+        self.assertEqual(sum(request in waiting for request in order[-100:]), 0)
+
     def test_unused_copies_are_bounded_and_end(self):
         self.c.set("/f", "")
         for number in range(300):
@@ -282,6 +318,16 @@ class Quotas(unittest.TestCase):
         with gateways.Gateway(self.cell, "--no-token", "--tls-dir", self.user("web")) as gateway:
             for target in "children/a", "children/b", "nodes/c", "children/d", "leader/e":
                 gateway.ask("GET", f"/v1/{target}?wait_ms=1", If_None_Match='"1"').expect(404)
+
+    def test_all_requests_that_unused_copies_have_crowded_out_are_served(self):
+        self.cell.ok("quota", "set", "--who", "web", "watches=4")
+        with gateways.Gateway(self.cell, "--no-token", "--deadline", "60s", "--tls-dir", self.user("web")) as gateway:
+            for kind in "children", "nodes":
+                for name in "abcd":
+                    gateway.ask("GET", f"/v1/children/{name}?wait_ms=1", If_None_Match='"1"').expect(404)
+                with held_back(self.cell, gateway) as send:
+                    requests = send(f"/v1/{kind}/{name}?wait_ms=1" for name in "efgh")
+                self.assertEqual([request.wait().status for request in requests], [404] * 4)
 
 
 if __name__ == "__main__":
