@@ -85,9 +85,10 @@ class StandardC(unittest.TestCase):
                 if block.language == "c" and "int main(" in block.text:
                     programs[f"{page}: {block.heading}"] = block.text
         self.assertIn(f"{root}/README.md: Use it", programs)
-        glib = cell.run(["pkg-config", "--cflags", "glib-2.0"], check=True).stdout.split()
+        for loop in "glib", "libuv":  # the first tier lacks these libraries, so test_event_loops.py compiles them
+            del programs[f"{root}/docs/examples/loop_{loop}.c"]
         command = ["cc", "-std=c11", "-Wall", "-Wpedantic", "-Werror", "-fsyntax-only", f"-I{root}/libcoord/include",
-                   f"-I{root}/docs/examples", *glib, "-xc", "-"]
+                   f"-I{root}/docs/examples", "-xc", "-"]
         for name, text in programs.items():
             with self.subTest(name):
                 done = cell.run(command, 60, input=text)

@@ -16,7 +16,7 @@ class EventLoops(unittest.TestCase):
     def start(self, own, loop):
         program, package = os.path.join(own.top, loop), PACKAGES[loop]
         flags = cell.run(["pkg-config", "--cflags", "--libs", package]).stdout if package else ""
-        done = cell.run(["cc", "-Wall", "-Wextra", "-Werror", "-o", program,
+        done = cell.run(["cc", "-std=c11", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-o", program,
                          os.path.join(cell.ROOT, f"docs/examples/loop_{loop}.c"),
                          "-I" + os.path.join(cell.ROOT, "libcoord/include"), "-L" + LIB,
                          "-Wl,-rpath," + LIB, "-lcoord", *flags.split()])
