@@ -192,6 +192,7 @@ static enum halt meter(struct service *sv, struct zk_connection *c, struct zk_re
         r->is_metered = c->has_had_turn = true;
         return GOES_ON;
     }
+    sv->activity.throttled++; /* it must include what meters_admit has counted */
     sv->zookeeper->retry_at_ns =
         ns_min(sv->zookeeper->retry_at_ns, sv->now_ns + ms_to_ns(RATE_RETRY_MS));
     return HALT_WAITS;

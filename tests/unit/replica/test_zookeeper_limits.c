@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "coordd/replica/inner.h"
+#include "coordd/replica/stats.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "tests/unit/replica/relayed.h"
 
@@ -91,6 +92,21 @@ static void test_zookeeper__connections_take_turns_at_their_principals_rate(void
     CREATE(r, 2, "/a", "", 0);
     relayed_run(r, 500);
     HEARS(r, 2, "-101; /a");
+    relayed_free(r);
+}
+
+static void test_zookeeper__a_wait_for_the_rate_does_not_count_as_overload(void)
+{
+    struct relayed *r = relayed_new(1);
+    struct replica_stats stats = {0};
+
+    set_quota(r, COORD__V1__QUOTA_LIMIT__KIND__RATE, 1);
+    for (int i = 0; i < 5; i++)
+        EXISTS(r, 1, "/none", false);
+    relayed_run(r, 100);
+    stats_of_service(&r->cell->members[0].replica->service, &stats);
+    CU_ASSERT(stats.refused_quota > 0);
+    CU_ASSERT_EQUAL(stats.refused_overload, 0);
     relayed_free(r);
 }
 
@@ -551,6 +567,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__reads_between_writes_get_no_watch_above_the_quota),
         TEST(test_zookeeper__above_the_quota_a_session_restores_only_the_watches_that_it_had),
         TEST(test_zookeeper__connections_take_turns_at_their_principals_rate),
+        TEST(test_zookeeper__a_wait_for_the_rate_does_not_count_as_overload),
         TEST(test_zookeeper__a_principal_above_its_rate_can_attach_its_sessions),
         TEST(test_zookeeper__a_relay_without_a_right_does_not_learn_whether_a_tree_exists),
         TEST(test_zookeeper__a_sessions_own_ephemeral_nodes_are_hidden_by_a_list),
