@@ -74,8 +74,8 @@ static int start(const struct cell_command *c)
     return ask_server(c);
 }
 
-/* Stops the cell, and waits for the server if one runs it. A seat without a member runs without
- * holding the directory's lock. */
+/* Stops the cell, and waits for an answer if a server may be running it. A free lock does not rule
+ * that out, because a seat without a member runs without the directory's lock. */
 static int stop(const struct cell_command *c)
 {
     bool is_seat = cell_wish_of(c->dir) == CELL_RUN && !cell_file_exists(c->dir, CELL_FILE_MEMBER);

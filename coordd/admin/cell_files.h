@@ -5,7 +5,7 @@
 
 #include "coordd/settings/config.h"
 
-#define CELL_FILE_STOPPED "stopped" /* no server loads the directory */
+#define CELL_FILE_STOPPED "stopped" /* the cell is to stay stopped */
 #define CELL_FILE_REMOVED "removed" /* not loaded until it holds a member again */
 #define CELL_FILE_REQUEST "request" /* empty, until the server writes an exit status into it */
 #define CELL_FILE_DEFAULT "default-cell"
@@ -28,7 +28,8 @@ bool cell_file_write(const char *dir, const char *name, const char *text);
 bool cell_file_delete(const char *dir, const char *name);
 
 enum cell_wish cell_wish_of(const char *dir);
-/* Returns whether the directory's lock is held. */
+/* Returns whether the directory has a member, and its lock is held. If the lock is free, this takes
+ * it briefly and may finish a pending replacement of the files (stage.h). */
 bool cell_is_locked(const char *dir);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "coordd/storage/inspect.h"
 
-/* Except in wait_ms, an empty text or a 0 means that no option or setting gave a value. */
+/* An empty text, or a 0 in `after` or `seat`, means that no option or setting gave a value. */
 struct epoch_config {
     char dir[SETTING_TEXT_BYTES_MAX], address[SETTING_TEXT_BYTES_MAX];
     char cell[SETTING_TEXT_BYTES_MAX]; /* the expected id or name */
@@ -22,7 +22,7 @@ struct epoch_config {
     int (*recover_other_kind)(const struct epoch_config *c, const struct inspection *old);
 };
 
-/* These parse the arguments in the same way as the functions of config.h. */
+/* These parse the arguments in the same way as config_init in settings/config.h. */
 MUST_USE enum err config_restore(int argc, char **argv, struct epoch_config *ret, char *why);
 MUST_USE enum err config_recover(int argc, char **argv, struct epoch_config *ret, char *why);
 

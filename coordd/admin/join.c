@@ -1,4 +1,4 @@
-/* join.c - `coordd join`: turns a token into a data directory, and serves it.
+/* join.c - `coordd join`: turns a token into a data directory, and serves it. For a Paxos cell:
  *
  *   store an incarnation -> try the address -> ask the leader -> create log.db -> serve
  *

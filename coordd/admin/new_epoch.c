@@ -3,7 +3,7 @@
  * The epoch is normally the next full second, and the directory is not committed before that second
  * has begun. So a restore that starts after another has ended, on the same clock, begins in a later
  * second. If the old cell's clock was ahead, the present time is no upper bound of the numbers that
- * it issued, so the epoch leaps forward (epoch_leap). */
+ * it issued, so the epoch may leap forward (epoch_leap). */
 #define _GNU_SOURCE
 #include "coordd/admin/new_epoch.h"
 

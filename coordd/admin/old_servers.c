@@ -34,7 +34,7 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
 {
     enum probe_sharing sharing = ask(n, address, tls);
     bool is_own = strcmp(address, cell_find(&n->record.list, n->identity.self)->address) == 0;
-    /* The old cell's only server had this address, so the new one cannot start while it runs. */
+    /* The old list has one server, and the new one cannot start while its address is in use. */
     if (sharing == PROBE_LED && is_own && mask_count(cell_servers(n->former)) == 1)
         return COORDD_EXIT_OK;
     for (int i = 0; i < REMOVAL_TRIES && ((sharing == PROBE_KEEPS && !is_own) ||
@@ -56,9 +56,9 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
                          "%s still %s the cell %s, so a lock could have two holders; first run "
                          "`coordd cell remove --dir DIR` there. Nothing was changed",
                          address, sharing == PROBE_SHARES ? "runs" : "has", n->identity.cell_name);
-    /* A server that does not trust us may run the cell among others, which with TLS needs a seat. A
-     * seat that has never shared its process is exempt, because empty seats stay up during a
-     * recovery. */
+    /* A server that does not trust us may run the cell among others, which with TLS needs a seat.
+     * It is tolerated if our own directory is a seat's and shows no sign of a shared process,
+     * because empty seats stay up during a recovery. */
     bool is_lone_seat = n->is_seated && !cell_file_exists(n->config->dir, CELL_FILE_DEFAULT);
     if (sharing == PROBE_UNTRUSTED && n->seat != 0 && !is_lone_seat)
         return say_error(COORDD_EXIT_REFUSED,

@@ -80,7 +80,7 @@ enum store_result spool_open_backup(const char *name, struct backup_file **ret, 
     struct stat found, input;
     if (strcmp(name, "-") == 0)
         return open_copy(STDIN_FILENO, ret, why, why_bytes);
-    /* A descriptor can lead to a file that has no name any more. */
+    /* A path such as /dev/fd/3 can lead to a file that has no name any more. */
     if (stat(name, &found) != 0 || !(S_ISFIFO(found.st_mode) || S_ISSOCK(found.st_mode) ||
                                      (S_ISREG(found.st_mode) && found.st_nlink == 0)))
         return backup_file_open(name, ret, why, why_bytes);

@@ -64,8 +64,7 @@ static enum store_result check_state(struct verifier *v, uint64_t slot, struct s
     return STORE_CORRUPT;
 }
 
-/* Prints the error and returns the exit status. That is COORDD_EXIT_CORRUPT unless a lock, a
- * permission or a full disk has prevented the check. */
+/* Prints the error and returns the exit status. */
 static int report(const char *path, enum store_result r, const char *why)
 {
     bool unchecked = r == STORE_LOCKED || r == STORE_DENIED || r == STORE_FULL;
