@@ -13,7 +13,7 @@
 
 enum {
     BFT_ALIVE_MS = 50,
-    BFT_PATIENCE_MS = 5,     /* the longest that a COMMIT waits for the fifth vote */
+    BFT_PATIENCE_MS = 5,     /* a COMMIT's wait for the fifth vote; a decision restarts it */
     BFT_RESEND_MS = 100,     /* the least pause between resends of an undecided block's messages */
     BFT_FORWARD_MS = 50,     /* the least wait before an input is forwarded to the leader */
     BFT_REPEAT_MS_MAX = 800, /* the pause before an input is forwarded again doubles up to this */
@@ -116,8 +116,8 @@ struct bft_stored {
 struct bft;
 
 /* Creates the member from its stored data. Returns ERR_INVALID, with a constant in *ret_why, if
- * `stored` is damaged, incomplete or of another key set. Such a member has forgotten its votes, and
- * must not take part with this key. */
+ * it finds `stored` damaged, incomplete or of another key set. Such a member has forgotten its
+ * votes, and must not take part with this key. */
 MUST_USE enum err bft_new(const struct bft_key_set *key_set, uint32_t self,
                           const struct bft_stored *stored, struct bft **ret, const char **ret_why);
 void bft_free(struct bft *b);

@@ -10,7 +10,7 @@
 
 enum {
     BFT_FETCH_BLOCKS_MAX = 32,
-    /* The most bytes of bodies in one message. */
+    /* The most bytes of bodies that an honest member puts in one message. */
     BFT_BODIES_BYTES_MAX = BFT_TAIL_MAX * BFT_BODY_BYTES_MAX,
     BFT_MESSAGE_BYTES_MAX = BFT_BODIES_BYTES_MAX + 64 * 1024, /* a longer message is malformed */
     BFT_ARENA_BYTES_MAX = BFT_MESSAGE_BYTES_MAX + 1024 * 1024,
@@ -51,7 +51,8 @@ struct bft_fetch {
 
 struct bft_fetched {
     uint32_t blocks_count;
-    struct bft_block blocks[BFT_FETCH_BLOCKS_MAX]; /* slots falling; all with bodies */
+    /* All blocks have bodies. An honest sender lists them by falling slot. */
+    struct bft_block blocks[BFT_FETCH_BLOCKS_MAX];
     bool has_proof;
     struct bft_proof proof;
 };
@@ -62,9 +63,10 @@ struct bft_record {
     uint64_t view;
     struct bft_certificate high;
     uint32_t tail_count;
-    struct bft_ref tail[BFT_TAIL_MAX]; /* the blocks after `high` that it voted for */
-    struct bft_ref voted;              /* its last vote */
-    struct bft_ref decided;            /* never outranks `high` */
+    /* The blocks that it voted for and that continue `high` in the view of `high`. */
+    struct bft_ref tail[BFT_TAIL_MAX];
+    struct bft_ref voted;   /* its last vote */
+    struct bft_ref decided; /* never outranks `high` */
 };
 
 /* The field numbers of Message. */
@@ -101,8 +103,8 @@ struct bft_message {
     };
 };
 
-/* Encodes a message, whose blobs it only borrows. Like bft_decode, it resets `scratch`, which is an
- * arena of BFT_ARENA_BYTES_MAX. */
+/* Encodes a message, whose blobs it only borrows. Like bft_decode, it resets `scratch`, whose bound
+ * must be at least BFT_ARENA_BYTES_MAX. */
 struct blob *bft_encode(struct arena *scratch, const struct bft_message *m);
 /* Decodes a message. On success *ret holds references until bft_message_release. On failure it
  * holds none. */

@@ -22,7 +22,7 @@ struct bft_delay {
 struct bft_peer {
     struct bft_statement votes[BFT_WINDOW];
     struct bft_statement commit;      /* its highest COMMIT */
-    struct bft_statement last_change; /* its last CHANGE, kept for evidence */
+    struct bft_statement last_change; /* its CHANGE that was verified last, for evidence */
     struct bft_change change;         /* its latest CHANGE for a view that this member leads */
     uint64_t view;                    /* the highest view that it has entered */
     /* The highest view that it has entered, or wants because it suspects the previous one's
@@ -82,14 +82,14 @@ struct bft {
     uint64_t writes, writes_done; /* serial numbers: the last write begun, and the last durable */
     struct bft_decision decisions[BFT_UNAPPLIED_MAX];
     uint32_t decisions_count, decisions_writing;
-    uint64_t installed; /* the host's state covers the slots up to here */
+    uint64_t installed; /* no slot up to here is applied any more; see BFT_EVENT_INSTALL */
 
-    /* pool.c: undecided blocks that a certificate, a proof, a choice or an own vote names */
+    /* pool.c: undecided blocks, on all branches */
     struct bft_pooled pool[BFT_BLOCKS_MAX];
     uint32_t pool_count;
 
     /* vote.c */
-    /* Valid proposals; a body is dropped once its block is obsolete. */
+    /* Valid proposals. A decision drops the bodies of the obsolete ones. */
     struct bft_block proposals[BFT_WINDOW];
     struct bft_own_vote own_votes[BFT_WINDOW];
     struct bft_certificate certificates[BFT_WINDOW];
@@ -110,7 +110,7 @@ struct bft {
     int64_t calm_ns;      /* when the view was entered, or `slack` last fell */
     int64_t view_ns;      /* when four members were known to have reached the view, or NEVER_NS */
     uint64_t opened_view; /* the last view that decided a block while this member was in it */
-    int64_t opened_ns;    /* the time of that view's first decision */
+    int64_t opened_ns;    /* when this member first saw that view decide, or else started */
     /* The time of the last decision, or the last moment with nothing undecided. */
     int64_t progress_ns;
     uint64_t peak_ms; /* the latest wall time that three clocks had reached at once; 0: none */
@@ -126,7 +126,7 @@ struct bft {
     struct blob *new_view;    /* owned; this leader's NEWVIEW, until the view has a certificate */
 
     /* fetch.c */
-    struct bft_fetch want; /* the block to fetch; slot 0: none is missing */
+    struct bft_fetch want; /* the block to fetch; slot 0: no particular one */
     uint32_t fetch_from;
     int64_t fetch_at_ns;
 
