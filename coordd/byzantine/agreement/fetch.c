@@ -11,7 +11,7 @@ enum { FETCH_AGAIN_MS = 50 }; /* the next member is asked after this long withou
 
 static bool is_ahead(const struct bft *b, uint32_t member)
 {
-    /* The peer's latest ALIVE is not used, because those decisions may still be in transit. */
+    /* A peer's report counts only after a delay, because its decisions may still be in transit. */
     return b->peers[member].decided_before > b->record.decided.slot;
 }
 

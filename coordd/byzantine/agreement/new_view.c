@@ -2,7 +2,7 @@
  *
  * A member signs its CHANGE only when the new view is durable, so no later vote in an old view
  * makes it false. The new leader may lie. So it shows the signed CHANGEs, each member repeats the
- * choice, and adopts one opening block in a view. */
+ * choice, and votes for at most one opening block in a view. */
 #include "coordd/byzantine/agreement/choice.h"
 #include "coordd/byzantine/agreement/core.h"
 

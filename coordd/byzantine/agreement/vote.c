@@ -1,7 +1,8 @@
 /* vote.c - proposals, votes and certificates (rules 2, 3 and 5 of README.md).
  *
- * Within a view a member's votes have rising slots, and each is for the child of its last vote or
- * of a certified block. So the certified blocks of a view form one line. */
+ * Within a view a member's votes have rising slots. Unless a vote is for the opening block, it is
+ * for the child of the member's last vote or of a certified block. So the certified blocks of a
+ * view form one line. */
 #include "coordd/byzantine/agreement/core.h"
 #include "libcoord/base/check.h"
 

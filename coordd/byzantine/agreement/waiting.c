@@ -1,7 +1,7 @@
 /* waiting.c - the inputs that the leader owes a decision (rule 6 of README.md).
  *
- * An input is forwarded before its leader is suspected, so a client that withholds it from an
- * honest leader cannot end that leader's view.
+ * A member forwards waiting inputs to the leader. Otherwise a client could end an honest leader's
+ * view by withholding an input from it.
  *
  * Forwarding is paced, so an input's time starts when those ahead of it can have left. Short and
  * long inputs have a lane each: a flood of long ones does not extend the leader's time for a

@@ -1,7 +1,8 @@
 /* gate.h - what the servers and their local users may ask of a Byzantine cell.
  *
- * In a Paxos cell they are operators. Here a liar has a member's certificate, and would be an
- * operator at all five servers. So these principals get the status, and nothing else. */
+ * The principals member:N and uid:N may ask only for the status. In a Paxos cell a member is an
+ * operator. Here a liar has a member's certificate, and would be an operator at all five
+ * servers. */
 #ifndef COORD_BYZANTINE_GATE_H
 #define COORD_BYZANTINE_GATE_H
 

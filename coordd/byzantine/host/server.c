@@ -20,8 +20,8 @@ static void free_server(struct engine *e)
     keys_free(keys);
 }
 
-/* Ends the loading, and checks this member's key against the present key set, which is known only
- * now. */
+/* Ends the loading, and checks this member's key against the keys for its links, which are known
+ * only now. */
 static int loaded(struct engine *e, int64_t now_ns)
 {
     struct bft_replica *r = bft_replica_of(e);

@@ -1,8 +1,8 @@
 /* agreement.c - connects coordd/byzantine/agreement and the waiting inputs with the peers, the disk
  * and the state.
  *
- * Blocks and most receipts are signed at the end of a round, so that one signature covers many
- * inputs. */
+ * Inputs are proposed, and most receipts are signed, at the end of a round, so that one signature
+ * covers many inputs. */
 #include "coordd/byzantine/replica/inner.h"
 #include "libcoord/base/check.h"
 
