@@ -41,7 +41,7 @@ enum {
     ITEM_RECORD = 1,
     ITEM_NO_LEASE_OVER = 15,
     ITEM_EVIDENCE = 16, /* plus the index of the accused member */
-    ITEM_BLOCKS = 1024, /* undecided blocks have this key and higher ones */
+    ITEM_BLOCKS = 1024, /* undecided blocks have the keys above this one */
 };
 
 struct own_signature {
@@ -57,8 +57,9 @@ struct stored_block {
 /* The server's writes. Only one is in progress at a time, and `next` collects the following one. */
 struct storing {
     struct effects next, writing;
-    bool next_agrees, writing_agrees; /* `next` or `writing` has a BFT_EFFECT_STORE_RECORD */
-    bool is_key_set_unwritten;        /* a state fetched now could be ahead of the stored key set */
+    /* Whether `next` and `writing` have a BFT_EFFECT_STORE_RECORD of the current key set. */
+    bool next_agrees, writing_agrees;
+    bool is_key_set_unwritten; /* a state fetched now could be ahead of the stored key set */
     uint64_t sequence, written_count;
     int64_t retry_at_ns; /* when to repeat `writing`, which found no space; otherwise NEVER_NS */
     uint64_t floor;
@@ -206,7 +207,7 @@ bool storing_is_pending(const struct bft_replica *r, uint64_t key);
 void storing_level(struct bft_replica *r, uint32_t level, struct blob *record);
 void storing_take(struct bft_replica *r, const struct bft_effect *e); /* BFT_EFFECT_STORE_* */
 void storing_cut(struct bft_replica *r, uint64_t floor);              /* raises the log's floor */
-void storing_forget_votes(struct bft_replica *r); /* also deletes blocks and evidence */
+void storing_forget_votes(struct bft_replica *r); /* also deletes undecided blocks and evidence */
 void storing_event(struct bft_replica *r, const struct replica_event *e);
 void storing_step(struct bft_replica *r);
 enum shortage storing_shortage(const struct bft_replica *r);
@@ -216,8 +217,8 @@ int64_t storing_wake_at(const struct bft_replica *r);
 void apply_time(struct bft_replica *r, uint64_t time_ms);
 /* Applies the next input or request of r->applying. Returns false if none is left. */
 bool apply_next(struct bft_replica *r);
-/* Applies a log entry, or queues it to be applied. Returns false if it is damaged, or not the next
- * one. */
+/* Applies a log entry. Call it only while the server does not serve. Returns false if the entry is
+ * damaged, or not the next one. */
 bool apply_entry(struct bft_replica *r, const struct log_entry *entry);
 /* Decodes a message into r->arena. Returns NULL if the bytes are malformed, or have a string that
  * is not text. */
@@ -236,8 +237,8 @@ void serving_leave(struct bft_replica *r);
  * `reply`. */
 void serving_leave_direct(struct bft_replica *r, struct buffer *reply);
 void serving_forget(struct bft_replica *r, uint64_t stream);
-/* Attests to an input that this server made, if there is room. The caller repeats the call while
- * the input is due. */
+/* Passes an input that this server made to inputs_offer. The caller repeats the call while the
+ * input is due. */
 void serving_offer(struct bft_replica *r, const struct input *in);
 void serving_tick(struct bft_replica *r, int64_t unread_ns);
 

@@ -92,7 +92,7 @@ void bft_replica_step(struct bft_replica *r, const struct replica_event *event, 
         storing_step(r);
     view_tell_changes(r);
     out->wake_at_ns = ns_min(agreement_wake_at(r, ends_round), storing_wake_at(r));
-    if (is_serving(r)) /* otherwise the service's deadline never advances */
+    if (is_serving(r)) /* otherwise serving_tick does not advance the service's deadline */
         out->wake_at_ns = ns_min(out->wake_at_ns, r->service.wake_at_ns);
     if (budget_end_step(&r->checkpoint_budget) || r->blocks.count > 0)
         out->wake_at_ns = r->now_ns;

@@ -64,7 +64,9 @@ struct tip {
 
 struct skipping {
     struct tip tips[BFT_MEMBERS];
-    uint32_t asked, reading; /* masks of the peers that owe us an answer, and that we owe one */
+    /* Masks of the peers that have not answered our ASK_TIP, and of those whose ASK_TIP waits for a
+     * log read. */
+    uint32_t asked, reading;
     int64_t ask_at_ns;
 };
 

@@ -14,7 +14,7 @@ enum catch_up_kind {
     CATCH_UP_ROOT,         /* .slot; .bytes is the root's hash, .number the records' size */
     /* .slot is the sender's decided slot; a peer that still has the next one does not answer */
     CATCH_UP_ASK_TIP,
-    CATCH_UP_TIP,       /* .slot is the log's floor, and .bytes its last entry */
+    CATCH_UP_TIP,       /* .slot is the log's floor, and .bytes its last entry, or empty */
     CATCH_UP_ASK_CHUNK, /* this and CHUNK are a transfer_message; .bytes are its records */
     CATCH_UP_CHUNK,
 };

@@ -261,7 +261,7 @@ void fetching_step(struct bft_replica *r)
     transfer_expire(&r->snapshots);
     if (!catch_up_needs_state(r) || r->storing.is_key_set_unwritten)
         return;
-    if (f->needs == 0) /* the server has started without a state */
+    if (f->needs == 0) /* the state was already lost when the server started */
         need_recent(r);
     if (in->phase == TRANSFER_ARRIVED) {
         if (in->slot >= r->storing.floor)
