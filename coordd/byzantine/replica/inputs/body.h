@@ -17,9 +17,9 @@ enum {
     RECEIPT_BYTES_MAX = RECEIPT_HASHES_MAX * BFT_HASH_BYTES + 128,
     BODY_INPUTS_MAX = 1024, /* a body with more inputs, or more receipts, is malformed */
     BODY_RECEIPTS_MAX = 256,
-    /* Once a block has done BLOCK_WORK_MAX units of work, its further inputs are skipped (apply.c).
-     * To make that rare, a leader closes its block once it has BLOCK_REQUESTS_PLANNED inputs and
-     * requests. */
+    /* Once a block has done BLOCK_WORK_MAX units of work, its further inputs are skipped
+     * (serving/apply.c). To make that rare, a leader closes its block once it has
+     * BLOCK_REQUESTS_PLANNED inputs and requests. */
     BLOCK_WORK_MAX = 8192,
     BLOCK_REQUESTS_PLANNED = BLOCK_WORK_MAX / 4,
     INPUT_PARTIES = 1024, /* principals whose hashes collide are one party */
@@ -72,7 +72,7 @@ void body_release(struct body *b);
 enum shortage body_shortage(const struct body *b, const struct bft_hash *input);
 
 /* For bft_functions.valid: every receipt is genuine and no later than the block, and every input
- * is well-formed and has its receipts. So no leader can set the cell's time back for an input.
+ * is well-formed and has its receipts. So no leader can date an input before its receipts.
  * The leader's own receipt needs no signature, because that of the block covers it. */
 bool body_is_valid(const struct bft_key_set *t, input_classify *classify,
                    const struct bft_block *block);

@@ -12,8 +12,8 @@
  *
  * A REPLACE with a view has INPUT_IN_VIEW (1) and that view in front of its kind.
  *
- * Numbers have 8 bytes, little-endian. The principal has its length in front; a request, path or
- * address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
+ * Numbers have 8 bytes, little-endian. The principal has its length (4) in front; a request, path
+ * or address is the rest. A request is a SessionRequest, as its client packed it. Pure. */
 #ifndef COORD_BFT_REPLICA_INPUT_H
 #define COORD_BFT_REPLICA_INPUT_H
 
@@ -79,7 +79,8 @@ uint32_t input_party_of(struct slice principal);
 input_classify input_class_of;
 
 /* Returns what the state says of the input. The input is applied only if its number equals the
- * result's `next`. `applied` is the state's slot. */
+ * result's `next`. A MESSAGE for an unknown link is spent, unless that link's slot is after
+ * `applied`. */
 struct input_turn input_turn_of(const struct state *s, uint64_t applied, const struct input *in);
 
 #endif

@@ -25,7 +25,8 @@ enum {
     INPUTS_OWN_MS = 10000,
     INPUTS_PEER_MS = 3000,    /* a peer's hold expires after this long, unless it is renewed */
     INPUTS_OFFERED_MAX = 512, /* see inputs_offer */
-    INPUTS_TURN_MS = 750,     /* a turn of offers lasts this long plus two round trips */
+    /* Once the offers outnumber their places, their turn lasts this long plus two round trips. */
+    INPUTS_TURN_MS = 750,
     /* The search of the ready inputs, oldest first, stops once it has found or started this many
      * timers for the leader. */
     INPUTS_TIMED_MAX = 256,
@@ -60,11 +61,11 @@ enum inputs_answer { INPUTS_TAKEN, INPUTS_MALFORMED, INPUTS_FULL };
 
 /* Takes an input from a client. After INPUTS_TAKEN, the member attests to it unless it is spent. */
 enum inputs_answer inputs_receive(struct inputs *p, struct slice input, int64_t now_ns);
-/* Like inputs_receive, for a short input that the member makes itself and repeats while it is due.
+/* Like inputs_receive, for an input that the member makes itself and repeats while it is due.
  * Offers have INPUTS_OFFERED_MAX places of their own. While more are due, they take turns in the
- * order of their hashes. An offer without a place still gets a receipt if a peer has sent it. So a
- * place at one honest member is enough, and offers that never get their receipts block no
- * others. */
+ * order of their hashes. An offer without a place still gets a receipt if a peer has sent it. So an
+ * offer of at most INPUT_RELAYED_BYTES_MAX needs a place at only one honest member, and offers that
+ * never get their receipts cannot block it for good. */
 enum inputs_answer inputs_offer(struct inputs *p, struct slice input, int64_t now_ns);
 /* Replaces INPUTS_OFFERED_MAX, so that a simulation reaches the bound. `most` is at least 1. */
 void inputs_limit_offers(struct inputs *p, size_t most);
@@ -74,8 +75,8 @@ void inputs_take_over(struct inputs *p, const struct inputs *old, int64_t now_ns
 void inputs_set_shortage(struct inputs *p, enum shortage shortage);
 /* The member stops holding this stream's inputs, so it does not repeat its receipts for them. */
 void inputs_withdraw(struct inputs *p, uint64_t stream);
-/* The input is in a decided block. It causes no suspicion of the leader while the block waits to be
- * applied. */
+/* Reports that the input is in a decided block. If it is held here, it causes no suspicion of the
+ * leader until inputs_applied. */
 void inputs_decided(struct inputs *p, const struct bft_hash *input);
 /* Reports that the input was in an applied block. If the block skipped it, it may be proposed
  * again. */

@@ -34,7 +34,7 @@ struct hold {
 
 struct entry {
     struct bft_hash hash;
-    struct avl_node by_hash, by_number; /* in by_number only while `proposed` */
+    struct avl_node by_hash, by_number; /* by_number is in inputs.proposed while `proposed` */
     struct avl_node by_offer;           /* while `offered` */
     struct list in_ready;
     struct avl_node by_turn; /* in inputs.turns while the entry is in inputs.ready */
@@ -120,9 +120,8 @@ void pool_fill(struct inputs *p, struct entry *e, struct slice input,
 void pool_judge(struct inputs *p, struct entry *e); /* call it after a receipt was added */
 bool pool_is_spent(const struct inputs *p, struct slice input, const struct input_class *class);
 struct input_turn pool_turn_of(const struct inputs *p, const struct entry *e);
-/* Returns the pause between two receipts, relays or blocks. Each of them costs every member
- * signatures, so many clients in a slow cell get fewer and larger ones. The pause is 0 while few
- * inputs wait. */
+/* Returns the pause for receipts, relays and blocks under load, so that each signature covers more
+ * inputs. It is 0 while this member holds few inputs of clients. */
 int64_t pool_pause_ns(const struct inputs *p);
 void pool_enforce_bounds(struct inputs *p);
 void pool_expire(struct inputs *p);

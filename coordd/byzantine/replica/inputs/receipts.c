@@ -2,8 +2,8 @@
 #include "coordd/byzantine/replica/inputs/pool.h"
 #include "libcoord/base/check.h"
 
-/* Each receipt in a block costs every member a check. So after a receipt, new inputs gather for
- * this long, or longer under load. An applied block, a tick or a full batch can end that wait. */
+/* Signatures are costly. So after a member has sent a receipt, new inputs gather for this long, or
+ * longer under load. An applied block, a tick or a full batch can end that wait. */
 enum { GATHER_MS = 4 };
 
 /* ---- filing ---- */

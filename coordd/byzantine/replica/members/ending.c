@@ -247,8 +247,8 @@ static void take_message(struct bft_replica *r, uint32_t member, struct slice bo
 }
 
 /* Passes the proof of a key set's end on to the other members. The replaced machine may lack only
- * that proof, and no member of the next key set links with it. A member that lags too much to use
- * the proof needs that machine's root, so it relays the proof.
+ * that proof, and the members that have caught up no longer link with it. A member that lags too
+ * much to use the proof may need that machine's root, so it relays the proof.
  *
  * The receivers attribute an unsigned message to this server, so only a verified proof is sent. */
 static void relay(struct bft_replica *r, uint32_t member, struct slice body)
