@@ -4,14 +4,14 @@
  *   receiver, 0 if it has none; its key set (key_set.h)
  *
  * A HELLO is unsigned, and is accepted regardless of the key set that its frame header names. It is
- * the first frame of a link, so an honest server with a new directory is refused before it can
- * vote. */
+ * the first frame of a link, so a peer that knows the sender's key with another directory refuses
+ * it before it can vote. */
 #include "coordd/byzantine/replica/inner.h"
 
 enum {
     HELLO_EVERY_MS = 500,
-    /* A lagging member keeps fetching blocks until it has got none for this long, because skipping
-     * them loses its state. */
+    /* A member that still decides blocks waits this long for the next one before it jumps to its
+     * peers' key set, because the jump loses its state. */
     STALLED_MS = 1500,
 };
 

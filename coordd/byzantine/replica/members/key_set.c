@@ -16,7 +16,7 @@ void key_set_encode(const struct key_set *key_set, struct buffer *bytes)
     }
 }
 
-/* Copies the bytes to `to`, which the caller has zeroed. */
+/* Copies the bytes to `to`, and adds no terminating NUL. */
 static void copy(void *to, struct slice from)
 {
     if (from.length > 0 && from.data != NULL)

@@ -33,7 +33,7 @@ enum {
 enum {
     ITEM_KEY_SET = 2,
     ITEM_PEERS = 3,
-    /* The first key set; it is stored because members.pem changes with each new key. */
+    /* The founders' keys; they are stored because members.pem changes with each new key. */
     ITEM_FOUNDERS = 4,
     ITEM_ENDED_KEY_SET = 5,
     ITEM_ENDED_ROOT = 6,
@@ -46,7 +46,7 @@ struct ending_read {
     uint64_t key_set, first_slot, last_slot;
 };
 
-/* The last block of a key set, and the later ones that its proof needs. */
+/* The last block of a key set, and the later ones decided with it, which its proof may need. */
 struct ending {
     struct key_set key_set;
     struct bft_key_set signing;
@@ -150,7 +150,7 @@ void replace_request(struct bft_replica *r, uint64_t stream, const char *princip
 bool asking_load(struct bft_replica *r, struct slice item); /* returns false if it is damaged */
 void asking_release(struct bft_replica *r);
 void asking_forget(struct bft_replica *r); /* call it when a key set begins */
-/* Takes an operator's REPLACE, which has no view yet. Returns false if it repeats the previous
+/* Takes an operator's REPLACE, which has no view yet. Returns false if it repeats a pending
  * request. */
 bool asking_take(struct bft_replica *r, const struct input *in);
 /* Whether this server may propose or await this REPLACE now. */

@@ -16,7 +16,7 @@ struct upgrade {
     /* owned; the member_record for marking the directory; NULL once that has the program's level */
     struct blob *record;
     uint32_t marked_level; /* the level of the last mark, which may not be stored yet */
-    bool founds;           /* this is the first start of a founder, so it does not wait */
+    bool founds;           /* a founder's first start, which ignores level_after_ms */
     uint32_t wanting;      /* the mask of members that want this program's level */
     uint32_t met; /* the mask of members that have sent a LEVEL frame since this server's start */
     int64_t able_since_ns; /* since when all five programs support this level; otherwise NEVER_NS */

@@ -45,7 +45,7 @@ void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type
 
 /* ---- commands ---- */
 
-/* Applies one command. Its results stay in r->said until the next command. */
+/* Applies one command, and leaves its results in r->said. */
 static void run(struct bft_replica *r, const Coord__V1__Command *command)
 {
     Coord__V1__Command copy = *command;

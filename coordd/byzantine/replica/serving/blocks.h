@@ -42,7 +42,7 @@ struct blocks {
     size_t count, bytes;
     uint64_t round_work;   /* in the units of service/budget.h */
     struct arena arena;    /* holds applying.message.request */
-    struct buffer command; /* the last command, encoded; its results point into it */
+    struct buffer command; /* scratch space for encoding a command */
 };
 
 struct bft_replica;

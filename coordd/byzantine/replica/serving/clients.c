@@ -1,5 +1,5 @@
-/* clients.c - handles what clients send. Messages become inputs; Beats and direct reads bypass the
- * log. */
+/* clients.c - handles what clients send. A link's messages become inputs; Beats and direct reads
+ * bypass the log. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
@@ -307,7 +307,7 @@ static void take(struct bft_replica *r, struct caller *c, struct slice bytes)
         is_serving(r) ? link_unavailable(&r->service) : "this server has no state";
 
     arena_reset(&r->arena);
-    if (reconfiguration_is_replaced(r)) { /* clients then seek its successor */
+    if (reconfiguration_is_replaced(r)) { /* so that clients stop counting on this machine */
         clients_close(r, c, STREAM_STATUS_UNAVAILABLE, "this machine has been replaced");
     } else if (c->kind == REPLICA_STREAM_EXECUTE) {
         execute_request(r, c, bytes);

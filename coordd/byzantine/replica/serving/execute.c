@@ -1,5 +1,5 @@
-/* execute.c - requests without a session. Only one server answers, so a Byzantine cell takes only
- * the requests for which that is enough. */
+/* execute.c - requests without a session. Each server answers on its own, so a Byzantine cell
+ * refuses those whose answer would need agreement. */
 #include "coordd/byzantine/replica/inner.h"
 
 static void refuse(struct bft_replica *r, const struct caller *c, const char *why)

@@ -1,8 +1,9 @@
 /* reports.c - the links that this server takes part in, and their reports.
  *
- * A link gets a report for each reply that the service closes, and at least one for each block with
- * a message of it. So the k-th report is the same at all honest servers. Only a block's last report
- * confirms its messages. Reports wait in a backlog while the link's stream has not arrived. */
+ * A link gets a report for each reply that the service sends it, and at least one for each block
+ * that applies a message of it. So the k-th report is the same at all honest servers. Only a
+ * block's last report confirms its messages. Reports wait in a backlog while the link's stream has
+ * not arrived. */
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"

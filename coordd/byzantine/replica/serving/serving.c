@@ -60,7 +60,7 @@ static void end_step(struct bft_replica *r)
 {
     if (!is_applying(r)) /* in a block, link_end_block sends the links' output */
         service_flush(&r->service);
-    r->served.wake_at_ns = r->owed.wake_at_ns; /* the service detects a stall by this time */
+    r->served.wake_at_ns = r->owed.wake_at_ns; /* so that the service can detect a stall */
     service_end_step(&r->service);
 }
 
