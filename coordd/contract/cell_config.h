@@ -3,7 +3,8 @@
  * In a Paxos cell, consensus owns it (paxos/membership.h), and it is the value of ENTRY_MEMBERS. A
  * member keeps its place in `members` while it is listed, and masks have one bit per place.
  *
- * Pure. */
+ * The comments on the fields describe a Paxos cell. A Byzantine cell leaves some fields 0, and
+ * stores placeholders in others. Pure. */
 #ifndef COORD_CONTRACT_CELL_CONFIG_H
 #define COORD_CONTRACT_CELL_CONFIG_H
 
@@ -46,8 +47,8 @@ enum member_pending {
     PENDING_DEMOTE = 3,
 };
 
-/* A special value of invited_until_ms: a founding on disk has invited the seat, which has not voted
- * yet. */
+/* A special value of invited_until_ms: a founding on disk has invited the seat. Such an
+ * invitation does not expire. */
 #define INVITED_BY_FOUNDING UINT64_MAX
 
 struct cell_member {
@@ -69,10 +70,10 @@ struct cell_member {
 struct cell_config {
     uint64_t epoch;         /* changes by a restore, a forced recovery or a founding by seats */
     uint64_t origin;        /* tells two foundings with one cell id apart */
-    uint64_t version;       /* rises by one with each list; 0: the founders */
+    uint64_t version;       /* rises by one with each list of an epoch; 0: the founders */
     uint64_t voters_slot;   /* the slot of the last change of voters */
     uint64_t auto_after_ms; /* a spare replaces a voter that has been missing this long; 0: never */
-    uint32_t configuration; /* rises by one with each change of voters */
+    uint32_t configuration; /* rises with each change of voters */
     uint32_t level;
     uint32_t next_id; /* ids are never reused within an epoch */
     bool memory;      /* a memory cell: its seats are fixed, and a reboot makes a new member */

@@ -29,7 +29,7 @@ struct checkpoint_about {
 };
 
 struct blob *checkpoint_write_about(const struct checkpoint_about *about);
-/* Decodes the metadata. Returns false if it is damaged. */
+/* Decodes the metadata. Returns false if it is malformed or has an unknown version. */
 bool checkpoint_read_about(struct slice bytes, struct checkpoint_about *ret);
 /* Returns the length of the metadata's first part, which ends before `barrier`. */
 size_t checkpoint_about_first(struct slice bytes);

@@ -1,4 +1,4 @@
-/* config.h - the settings that a replica is started with. */
+/* config.h - a replica's settings, and the status that its host shares with it. */
 #ifndef COORD_CONTRACT_CONFIG_H
 #define COORD_CONTRACT_CONFIG_H
 
@@ -28,7 +28,7 @@ struct founding_status {
     char backup_file[2 * TRANSPORT_WARNING_BYTES], warning[2 * TRANSPORT_WARNING_BYTES];
 };
 
-/* What the server has found out by asking the others (coordd/seats). */
+/* What coordd/seats reports about the server's epoch and its seats. */
 struct epoch_status {
     /* Clients must wait until this time, because a rival epoch's leases may last that long. */
     int64_t waits_until_ns;
@@ -64,8 +64,8 @@ struct client_certificates {
 /* What the host tells the replica about its connections, certificates, machine and epoch. */
 struct transport_status {
     uint32_t plain_connections;
-    /* Returns the number of the principal's connections to this member. The result is only
-     * displayed. May be NULL. */
+    /* Returns the number of connections that count against the principal's quota here. The result
+     * is only displayed. May be NULL. */
     uint32_t (*connections_of)(const void *context, const char *principal);
     const void *context; /* borrowed */
     /* Fills *ret with the machine's figures, for status answers. May be NULL. */
@@ -74,9 +74,10 @@ struct transport_status {
     bool has_certificate, certificate_fresh;
     int32_t certificate_days;
     struct client_certificates clients;
-    char revocations_hash[17]; /* the hash of the revocation lists in force, in hexadecimal */
+    /* The hash of the known CAs' revocation lists that are in force, in hexadecimal. */
+    char revocations_hash[17];
     uint64_t revoked_count;
-    /* The hash of the users in admitted.txt, in hexadecimal; "" without that file. */
+    /* The hash of the entries in force from admitted.txt, in hexadecimal; "" without that file. */
     char admitted_hash[65];
     char warnings[TRANSPORT_WARNINGS_MAX][TRANSPORT_WARNING_BYTES];
     uint32_t warnings_count;
@@ -87,12 +88,12 @@ struct replica_config {
     uint8_t cell[REPLICA_CELL_ID_BYTES];
     char cell_name[REPLICA_CELL_NAME_BYTES_MAX + 1];
     uint32_t self;
-    uint64_t incarnation;                               /* random at init, never 0 */
+    uint64_t incarnation;                               /* random for each directory; never 0 */
     struct replica_member members[REPLICA_MEMBERS_MAX]; /* the founders; may be empty */
     uint32_t members_count;
     uint32_t prepare_quorum; /* 0: majority */
     uint32_t accept_quorum;  /* 0: majority; the two must intersect */
-    uint32_t lease_ms;       /* leader's lease, 0: REPLICA_LEASE_MS_DEFAULT */
+    uint32_t lease_ms;       /* leader's lease, 0: PAXOS_LEASE_MS_DEFAULT */
     uint32_t firm_ms; /* the least part of a grant that binds even if the link breaks; 0: default */
     uint32_t heartbeat_ms;  /* 0: a seventh of the lease */
     bool aligns_heartbeats; /* send heartbeats together with the process's other cells */
@@ -119,13 +120,13 @@ struct replica_config {
     uint32_t checkpoint_step_bytes;
     /* This member's limit on the state's size in memory; 0: no limit. */
     uint64_t state_bytes_max;
-    uint32_t compare_ms;     /* the interval between comparisons of the states; 0: default */
+    uint32_t compare_ms;     /* the usual interval between state comparisons; 0: default */
     uint32_t state_encoding; /* 0: STATE_ENCODING */
     uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
     bool level_hold;         /* start with the feature level on hold (level_after = never) */
     /* Unless held, the level rises this long after all members support a new one; 0: default. */
     uint64_t level_after_ms;
-    uint64_t epoch;      /* set by replica_new from the stored list; 0: CELL_EPOCH_FIRST */
+    uint64_t epoch;      /* set by the replica from the stored list; 0: CELL_EPOCH_FIRST */
     uint64_t pid;        /* for status answers */
     const char *version; /* constant */
     uint64_t seed;       /* from the OS; seeds the random delays of elections */
