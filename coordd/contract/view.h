@@ -20,14 +20,14 @@ struct replica_view {
     uint64_t revision;
     uint64_t state_hash[2];
     uint64_t checkpoint, floor;
-    bool lost;         /* the member has no state, and waits for a snapshot */
+    bool lost;         /* the member has no usable state, and waits for a snapshot */
     bool quarantined;  /* its state differs from the majority's */
     bool crowded;      /* it holds so many unapplied entries that it accepts no more */
     bool copied;       /* its state is a copy that no comparison has confirmed (divergence.h) */
     uint64_t compared; /* the last slot at which its state matched the majority's */
     bool serving;      /* it leads, has applied its barrier, and is in contact with a quorum */
-    /* True if this member is serving, or follows a leader that has a quorum, so that a client gets
-     * an answer or a redirect. */
+    /* True if this member is serving, or if the cell is open and the member follows a leader that
+     * has a quorum. */
     bool led;
     bool has_admitted; /* it has admitted a client since its start */
     enum fitness fitness;

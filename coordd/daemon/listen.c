@@ -17,8 +17,8 @@
 #include "coordd/daemon/address.h"
 
 enum {
-    /* A connection ends if sent data stays unacknowledged for this long, as it does after an
-     * unanswered ping. */
+    /* The default for how long sent data may stay unacknowledged before a TCP connection ends. It
+     * equals the timeout of a ping to a client (rpc/args.c). */
     UNACKNOWLEDGED_MS_MAX = 10000,
 };
 

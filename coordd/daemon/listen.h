@@ -17,7 +17,7 @@ enum {
 enum rpc_result {
     RPC_OK = 0,
     RPC_ADDRESS_INVALID, /* not host:port */
-    RPC_ADDRESS_TAKEN,   /* another process listens there */
+    RPC_ADDRESS_TAKEN,   /* the address is in use (EADDRINUSE) */
     RPC_ADDRESS_ABSENT,  /* no interface has the address, or the name does not resolve */
     RPC_ADDRESS_FAILED,  /* the system refuses for another reason */
     RPC_GRPC_UNFIT,      /* this version of gRPC fails the self-test */

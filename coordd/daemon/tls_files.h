@@ -20,9 +20,9 @@ BIO *tls_file_open(const char *path, char *why);
 
 /* Adds ca.pem, cert.pem and key.pem to a new context. Does not verify the certificate. */
 bool tls_files_read(SSL_CTX *context, const char *dir, char *why);
-/* Creates a context from ca.pem, cert.pem and key.pem, or returns NULL. Its handshakes succeed
- * whatever the peer's certificate is, so that the peer can be told why it is refused. The caller
- * must therefore call tls_check_peer after each. */
+/* Creates a context from ca.pem, cert.pem and key.pem, or returns NULL. A handshake goes on even if
+ * the peer's chain fails verification, so that the peer can be told why it is refused. The caller
+ * must therefore call tls_check_peer after each handshake. */
 SSL_CTX *tls_files_context(const char *dir, const struct tls_members *members, uint32_t self,
                            char *why);
 /* Returns the certificate of `context` and its CAs up to a trusted one, or NULL if it is no longer
@@ -31,7 +31,7 @@ STACK_OF(X509) * tls_files_chain(SSL_CTX *context);
 /* Returns the CAs in ca.pem and in cert.pem. The caller frees the stack and its references. */
 STACK_OF(X509) * tls_files_cas(SSL_CTX *context);
 /* Returns the lists in crl.pem, an empty stack if the file is absent, or NULL on failure.
- * tls_lists.h verifies them. */
+ * Does not verify them. */
 STACK_OF(X509_CRL) * tls_files_revocations(const char *dir, char *why);
 
 /* Describes an X509_V_ERR code in words, such as "has expired". */

@@ -44,8 +44,8 @@ uint32_t tls_member_of(const struct tls_members *members, const X509 *cert, uint
 /* Returns whether the certificate belongs to a member of a Byzantine cell. */
 bool tls_names_byzantine(const X509 *cert);
 /* Writes the certificate's principal: member:N (member:0 for the name that all members share), else
- * its only URI, else its CN. In a Byzantine cell, the DNS name coord-operator turns the name into
- * operator:NAME. Returns NULL, or an error such as "has no name". */
+ * its only URI, else its CN. In a Byzantine cell, the DNS name coord-operator turns a user's name
+ * into operator:NAME. Returns NULL, or an error such as "has no name". */
 const char *tls_principal_of(const struct tls_members *members, const X509 *cert,
                              char ret[TLS_NAME_BYTES]);
 

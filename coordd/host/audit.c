@@ -88,7 +88,7 @@ static void output_write(struct output *o, bool is_last)
     }
 }
 
-/* Waits for work, and takes the queue's lines. After a failed write to either file the lines stay
+/* Waits for work, and takes the queue's lines. After a failed write to either file, new lines wait
  * in the queue, which limits their size. Returns false when the thread must end. */
 static bool take(struct audit *audit, struct writer *w)
 {
