@@ -4,8 +4,8 @@
  *   host_disconnect -> host_close -> host_free
  *
  * A closed host may be loaded again. host_load and host_close wait for the disk, so any one thread
- * may call them, and use the host until it is opened, while the network thread leaves it alone.
- * Apart from that, a function is for the network thread unless its comment says otherwise.
+ * may call them, and use the host until it is opened. Meanwhile the network thread must not use its
+ * replica. Otherwise a function is for the network thread, unless its comment names another.
  *
  * A fault is a halt of the replica, a disk that fails or hangs, or another error that is passed to
  * host_fail. From then on the replica gets no event and sends nothing, and the next host_step ends
@@ -48,14 +48,14 @@ bool host_peek(struct host *h, struct store_identity *ret);
 void host_set_name(struct host *h, const char *name);
 
 /* Loads the replica from its directory, and opens the audit log. This and host_open return an exit
- * status, and have logged a failure. Call host_close later in any case. */
+ * status, and have logged a failure. A failure leaves the clean-up to host_close. */
 int host_load(struct host *h);
 /* Registers the cell with the port, and starts its threads. Returns an exit status. `reloader` is
  * NULL without TLS. The arguments are borrowed. */
 int host_open(struct host *h, struct port *port, struct port_cell *cell, struct reloader *reloader,
               const char *listen);
 
-/* Returns the identity stored in the directory. This and the next three need a loaded host. */
+/* Returns the identity stored in the directory. This and the next two need a loaded host. */
 const struct store_identity *host_identity(const struct host *h);
 const struct cell_config *host_members(const struct host *h);
 const struct loaded *host_loaded(const struct host *h);
@@ -81,7 +81,7 @@ struct epoch_status *host_epoch_status(struct host *h);
 /* Returns the deadline for the next host_step. It is NEVER_NS if the host is not open, or if
  * host_is_removed. */
 int64_t host_wake_at_ns(const struct host *h);
-/* Steps the replica if it has work, and handles a fault. Call it after each port_poll, with the
+/* Steps the replica if it has work, and handles a fault. Call it after port_poll, with the
  * current time. Returns the time at which the step ended, or `now_ns` if there was none. Does
  * nothing unless the host is open. */
 int64_t host_step(struct host *h, int64_t now_ns);
@@ -92,7 +92,8 @@ void host_look(struct host *h);
  * down. */
 void host_stop(struct host *h);
 
-/* Closes the host's peer links and client streams with the message `text`, if the host is open. */
+/* Closes the host's peer links and client streams, if the host is open. `text` is the reason that
+ * clients are given. */
 void host_disconnect(struct host *h, const char *text);
 /* Lets the log thread finish its queued writes, and stops the disk threads. Then releases the
  * directory, unless a fault has occurred meanwhile. */

@@ -7,8 +7,8 @@
 #include "coordd/os/clock.h"
 #include "coordd/state/acl.h"
 
-/* Warns if `coordctl member move` has given this member another address, and makes it avoid
- * leading. The listening sockets do not follow such a move. */
+/* Warns if this member's listed address has changed to one that may not reach it, and makes it
+ * avoid leading. The listening sockets do not follow such a move. */
 static void notice_move(struct host *h)
 {
     const struct cell_member *self = cell_find(host_members(h), h->driver.self);

@@ -79,7 +79,7 @@ enum store_result positions_open(const char *directory, uint64_t incarnation, st
     enum store_result result =
         positions_file_open(&p->file, directory, incarnation, table, ret_copied, why, why_bytes);
     if (result == STORE_FULL)
-        result = STORE_OK; /* a member with a full disk still serves; the thread warns */
+        result = STORE_OK; /* a member with a full disk still serves */
     if (result == STORE_OK && !worker_start(&p->worker, "coordd-position", run, p)) {
         (void)snprintf(why, why_bytes, "cannot start a thread");
         result = STORE_NO_DESCRIPTORS;

@@ -37,7 +37,7 @@ struct reloader {
     struct tls_members members; /* the setting tls_members, as last read */
     bool members_are_new;
     uint64_t config_version, shared_version;
-    char config_why[SETTINGS_WHY_BYTES]; /* "" if the file could be read */
+    char config_why[SETTINGS_WHY_BYTES]; /* why the last reread failed, or "" */
     bool has_bad_list;
     int32_t days; /* the days left at the last warning; INT32_MAX: none is due */
 
@@ -123,8 +123,8 @@ static void put_list(void *entries, const struct tls_shared_list *list)
                       list->until < 0 ? 0 : (uint64_t)list->until * 1000, list->body);
 }
 
-/* Offers the lists in force to the replicas. Each offer has all lists, so it replaces an earlier
- * one that a replica has not taken yet. */
+/* Offers the replicas the lists in force whose CA is known. Each offer has all of them, so it
+ * replaces an earlier one that a replica has not taken yet. */
 static void share_lists(struct reloader *r)
 {
     struct buffer entries = BUFFER_INIT;
@@ -311,7 +311,7 @@ struct reloader *reloader_new(struct tls *tls, const struct serve_config *config
 
 void reloader_load(struct reloader *r, struct reloader_cell *cell)
 {
-    CHECK(!r->started); /* after the start, only the thread may use the lists */
+    CHECK(!r->started); /* after the start, only the thread may add lists */
     pass_lists(r, cell);
     take_cell_lists(r);
 }

@@ -32,7 +32,7 @@ void reloader_free(struct reloader *r);
 /* Exchanges new revocation lists between the reloader and the replica. Returns true if the replica
  * needs a step. Call it after every round. */
 bool reloader_round(struct reloader *r, struct reloader_cell *cell);
-/* Fills the TLS fields of `status`. */
+/* Fills `status` with this member's certificate, revocations, admitted.txt and warnings. */
 void reloader_look(struct reloader *r, const struct reloader_cell *cell,
                    struct transport_status *status);
 

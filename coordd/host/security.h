@@ -21,8 +21,7 @@ void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES
  * disk. */
 bool security_has_lost_settings(const struct serve_config *config);
 
-/* Logs a refused connection, at most once a minute; the audit log has the others. Any thread may
- * call it. */
+/* Logs a refused connection, unless one was logged in the last minute. Any thread may call it. */
 void security_log_refusal(const char *from, const char *who, const char *reason);
 
 #endif
