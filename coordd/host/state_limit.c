@@ -51,8 +51,8 @@ static uint64_t size_of(const struct engine *engine)
     return view.state_bytes;
 }
 
-/* Returns whether the state exceeds the limit by more than an eighth. A cell that has merely filled
- * its limit exceeds it only by the writes that were under way. */
+/* Returns whether the state exceeds the limit by more than an eighth. The margin is for a cell that
+ * has merely filled its limit, because some writes still get through then. */
 static bool is_far_over(const struct engine *engine, uint64_t limit)
 {
     return size_of(engine) > limit + limit / 8;
@@ -128,8 +128,7 @@ void state_limit_round(struct state_limit *l, const struct serve_config *set, st
     l->is_settled = view.led && view.applied >= view.leader_chosen;
 }
 
-/* The smallest limit of the members holds for the whole cell. A cell that has filled this limit
- * must start, so that nodes can be deleted. */
+/* A cell that has merely filled its limit must start, so that nodes can be deleted. */
 int state_limit_check(struct state_limit *l, const struct serve_config *set, struct engine *engine)
 {
     l->usual_bytes = engine->config->state_bytes_max;

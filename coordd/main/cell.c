@@ -11,7 +11,7 @@
 #include "coordd/os/relay.h"
 #include "libcoord/base/check.h"
 
-/* Exits the process when its last cell has ended. Any thread may call it. There is no clean-up,
+/* Exits the process once all its cells have a fault. Any thread may call it. There is no clean-up,
  * because a fault allows none (host.h). */
 static void cell_ended(void *context, int status)
 {

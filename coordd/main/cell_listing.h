@@ -1,5 +1,4 @@
-/* cell_listing.h - answers ListCells, the one request that is for the process and not for a cell.
- */
+/* cell_listing.h - answers ListCells, which is for the process and not for a cell. */
 #ifndef COORD_MAIN_CELL_LISTING_H
 #define COORD_MAIN_CELL_LISTING_H
 

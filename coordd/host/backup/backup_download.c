@@ -39,7 +39,7 @@ struct backup_download {
     uint64_t id; /* 0: no download */
     struct backup_minimum minimum;
     int64_t heard_ns;
-    bool prepared;           /* the thread has the file, or an error */
+    bool prepared;           /* the thread has finished its preparation for `id` */
     uint64_t stream, offset; /* the request that the thread must answer; stream 0: none */
     struct blob *answer;     /* owned; the answer to that request */
 };

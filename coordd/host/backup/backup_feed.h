@@ -17,7 +17,7 @@
 
 /* The server that is backed up; all borrowed. */
 struct backup_host {
-    struct driver *driver; /* for the network thread; other threads use only its port */
+    struct driver *driver; /* for the network thread; backup threads use only its port */
     const struct store_identity *identity;
     struct reserve *reserve; /* may be NULL */
     const char *dir;         /* the data directory */
@@ -37,7 +37,7 @@ const char *backup_host_refusal(const struct backup_host *host);
  * slot. */
 struct backup_minimum {
     uint64_t revision, slot;
-    bool current; /* the slot is the one that the leader next announces as chosen */
+    bool current; /* the feed must still set `slot` to the cell's chosen slot */
 };
 
 enum feed_phase {
@@ -61,7 +61,7 @@ struct backup_feed {
     uint64_t fed_bytes;
     const char *error; /* constant */
     bool cancelled;
-    /* During FEED_HAS_CHUNK the backup thread uses these fields without the mutex. */
+    /* During FEED_HAS_CHUNK and FEED_IDLE the backup thread uses these without the mutex. */
     struct backup_info info; /* the backup thread fills in revision and records_count */
     struct buffer chunk, about;
     bool last;
@@ -73,8 +73,8 @@ struct backup_feed {
 void backup_feed_set_working(struct backup_feed *f, bool working);
 /* Waits for the first or next chunk. Returns NULL, or a constant that says why there is none. */
 const char *backup_feed_next(struct backup_feed *f, struct backup_minimum minimum);
-/* Records that the backup thread makes progress. Returns NULL, or a constant message if the client
- * has given up or the server is stopping. */
+/* Records that the backup thread makes progress. Returns NULL, or a constant message if the backup
+ * is cancelled or the thread must stop. */
 const char *backup_feed_interruption(struct backup_feed *f);
 void backup_feed_end(struct backup_feed *f);
 

@@ -155,9 +155,9 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
     return rename(f->partial, path) == 0 ? sync_folder(f->dir, why) : failed("create", path, why);
 }
 
-/* Returns the time of the backup to delete next. A file dated in the future counts as being as old
- * as it is ahead. Otherwise the files of a clock that was once wrong would stay for good, in place
- * of newer backups. */
+/* Returns the time of the backup to delete next. The first file dated in the future counts as being
+ * as old as it is ahead. Otherwise the files of a clock that was once wrong would stay for good, in
+ * place of newer backups. */
 static time_t first_to_delete(const struct backup_times *s, time_t now)
 {
     return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;

@@ -1,7 +1,7 @@
 /* backup_folder.h - one member's scheduled backups in backup_dir:
  *
  *   NAME-CELLID-mSEAT-20261219T041000Z.backup
- *   NAME-CELLID-mSEAT-eEPOCH-20261219T041000Z.backup   after a restore, which can reuse an id
+ *   NAME-CELLID-mSEAT-eEPOCH-20261219T041000Z.backup   in a later epoch, which can reuse an id
  *
  * A member changes only these files and its own partial one, so members and cells can share a
  * folder. All functions except backup_name_parse and backup_folder_init block on the disk; one that

@@ -61,7 +61,7 @@ static bool back_up(struct backup_schedule *s)
     return true;
 }
 
-/* Sleeps until `due_ns`. Returns false if the server is stopping. */
+/* Sleeps until `due_ns`. Returns false if the thread must stop. */
 static bool sleep_until(struct backup_feed *f, int64_t due_ns)
 {
     struct worker *w = &f->worker;
