@@ -35,7 +35,7 @@ struct process_cell {
     uint32_t self; /* the member's id at the start; 0: not known */
     bool is_loaded;
     struct seating *seating; /* owned */
-    bool is_empty;           /* a seat whose directory gave cell_load no member to load */
+    bool is_empty;           /* cell_load loaded no member: the seat is empty, or it failed */
 
     /* process_each and its tasks use these fields. The thread of a cell with a fault may still
      * write them. */
@@ -50,7 +50,7 @@ struct process_cell {
     struct supervisor supervisor;
     enum cell_wish next_wish;
     struct serve_config *next_config; /* owned; for cell_renew */
-    bool had_member;                  /* the last look found a member, and the wish CELL_RUN */
+    bool had_member;                  /* lets the supervisor notice a new member */
 };
 
 struct process {
@@ -109,7 +109,8 @@ void cell_load(struct process_cell *c);
 bool cell_peek(struct process_cell *c);
 void cell_close(struct process_cell *c);
 
-/* Records the cell's name and id. It fails if another running cell has the same name or id. */
+/* Records the cell's name and id. It fails if this cell and another with the same name or id are
+ * both to run. */
 int cell_identify(struct process_cell *c, const struct store_identity *own);
 /* Returns whether the cell is listed. It is not if it was removed, or if another directory has
  * taken it over. */

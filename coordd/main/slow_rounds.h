@@ -1,7 +1,7 @@
 /* slow_rounds.h - logs rounds of the network thread that take long.
  *
- * The leader renews its lease between two rounds. If a round reaches the limit, a log line gives
- * the longest elapsed time and CPU time since the previous line. Lines are at least
+ * A long round can delay the renewal of a leader's lease. If a round reaches the limit, a log line
+ * gives the longest elapsed time and CPU time since the previous line. Lines are at least
  * SLOW_ROUNDS_EVERY_MS apart. A round with little CPU time has waited, for example for a processor
  * or the disk. */
 #ifndef COORD_MAIN_SLOW_ROUNDS_H

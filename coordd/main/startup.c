@@ -5,8 +5,9 @@
  * The port is opened after the loading, because a server that cannot serve yet should refuse
  * clients rather than keep them waiting.
  *
- * A mistake in the settings stops the start, unless it concerns a cell that was found in cells_dir.
- * A fault in the data or the disk of one of several cells ends only that cell, as it does later. */
+ * A mistake in the settings stops the start, unless it is in those of a cell that was found in
+ * cells_dir. A fault in the data or the disk of one of several cells ends only that cell, as it
+ * does later. */
 #define _GNU_SOURCE
 #include <poll.h>
 #include <stdio.h>
@@ -175,8 +176,8 @@ static int load_all(struct process *p)
 /* ---- the port ---- */
 
 /* Returns the cell that gives the process its address and seat, or NULL. One cell may have moved
- * its member, so an address that this machine has comes first, and then the address that most cells
- * have. */
+ * its member, so the address that most cells have is preferred. Without the setting `listen`, an
+ * address on which this machine can listen ranks above that. */
 static const struct process_cell *choose_first(const struct process *p)
 {
     const struct process_cell *best = NULL, *end = p->cells + p->count;

@@ -122,7 +122,8 @@ static void start(struct process_cell *c)
 }
 
 /* Starts or stops the cell as its directory asks. A failed start is repeated only on request, or
- * when the directory gets a member. Returns false if the directory has left cells_dir. */
+ * when the directory gets a member. Returns false if the directory has left cells_dir and its cell
+ * does not run. */
 static bool follow_directory(struct process_cell *c)
 {
     char text[CELL_FILE_BYTES];
@@ -138,7 +139,7 @@ static bool follow_directory(struct process_cell *c)
             (void)hand_over(c->process, &c->supervisor, take_wish);
     } else if (!runs && (is_asked || c->wish == CELL_STOP || (has_member && !c->had_member))) {
         if (!is_asked && cell_is_locked(c->dir))
-            return true; /* a command is still writing it */
+            return true; /* a command may still be writing it */
         start(c);
     }
     c->had_member = has_member && c->next_wish == CELL_RUN;

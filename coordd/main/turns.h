@@ -2,8 +2,8 @@
  *
  * A cell's step is bounded by its own budget, but 32 such steps would outlast a lease. So a round
  * has one time slice for the cells whose last step was short, and one for the others. Within each
- * group the cells take turns, and at least one gets its step. A quiet cell therefore waits for one
- * slice and one step of the busy ones, however many they are. */
+ * group the cells take turns, and at least one gets its step. The busy cells therefore add at most
+ * one slice and one step to a round, however many they are. */
 #ifndef COORD_MAIN_TURNS_H
 #define COORD_MAIN_TURNS_H
 

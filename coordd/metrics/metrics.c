@@ -129,8 +129,9 @@ static const char *objection(const struct cell_sample *cell, bool of_readiness)
     return c->view.cell_open ? fitness_objection(c->view.fitness) : "it is not founded yet";
 }
 
-/* Returns whether a cell is being added to a running process. Such a cell has no majority to lose
- * and waits for the other machines, so it does not count for readiness. */
+/* Returns whether a cell awaits members for its founding while another cell here is founded, as
+ * when it is being added. It has no majority to lose, so it counts for readiness only if the
+ * request names it. */
 static bool is_being_added(const struct sample *s, const struct cell_sample *c)
 {
     bool has_founded = false;

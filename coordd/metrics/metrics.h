@@ -4,8 +4,8 @@
  *   asks for a sample, and waits  -->   at its next look, copies the counters
  *   formats it and sends it       <--
  *
- * The network thread never waits for a connection's thread, and takes at most one sample for each
- * look however many ask. All functions are for the network thread. */
+ * A look never waits for a connection's thread, and takes at most one sample however many ask.
+ * All functions are for the network thread. */
 #ifndef COORD_METRICS_METRICS_H
 #define COORD_METRICS_METRICS_H
 
