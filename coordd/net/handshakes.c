@@ -41,8 +41,8 @@ static bool is_abandoned(const struct handshake *job)
 static void *run(void *handshakes)
 {
     struct handshakes *h = handshakes;
-    /* With SCHED_BATCH this thread preempts no other, but keeps its fair share, because member
-     * links need handshakes too. */
+    /* With SCHED_BATCH this thread does not preempt others when it wakes. It keeps its fair share,
+     * because member links need handshakes too. */
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)pthread_mutex_lock(&h->mutex);
     while (!h->stopping) {

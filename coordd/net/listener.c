@@ -2,7 +2,7 @@
  *
  * gRPC's own listener gives up a port for ever once the system had no file descriptor for
  * a moment (CVE-2023-4785). So gRPC listens nowhere; it is handed connected sockets.
- * callers.c takes each connection from accept to gRPC. */
+ * callers.c holds an accepted connection until it is admitted or closed. */
 #define _GNU_SOURCE
 #include "coordd/net/listener.h"
 

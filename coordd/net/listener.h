@@ -13,8 +13,8 @@ enum {
     LISTENER_SILENT_MAX = 1024,
     LISTENER_SHARE = 64,
     LISTENER_SILENT_MS = 5000,
-    /* The most handshakes that are submitted to the threads at a time. At this limit new
-     * connections stay in the listen queue. */
+    /* While the handshake threads have at least this many handshakes, new connections stay in the
+     * listen queue. */
     LISTENER_HANDSHAKES_MAX = 512,
     /* Accepting pauses for this long after accept has failed for lack of descriptors or memory. */
     LISTENER_PAUSE_MS = 100,

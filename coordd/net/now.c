@@ -1,5 +1,5 @@
-/* now.c - the transport's clock. It stands alone, so that a program that only calls close does not
- * link the whole server through connection.c. */
+/* now.c - the transport's clock. shim/connection.c uses it, and a mere call of close links that
+ * file. The clock has a file of its own so that it does not pull in the whole server. */
 #include "coordd/net/net.h"
 #include "coordd/os/clock.h"
 

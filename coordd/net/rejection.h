@@ -12,8 +12,9 @@ enum {
 
 struct rejection;
 
-/* Creates a rejection, which the caller frees with free(). `text` is ASCII without '%'. At most
- * REJECTION_TEXT_BYTES_MAX bytes of it are copied. */
+/* Creates a rejection, which the caller frees with free(). At most REJECTION_TEXT_BYTES_MAX bytes
+ * of `text` are copied. They are sent without the percent-encoding that gRPC specifies for '%' and
+ * for bytes outside printable ASCII. */
 struct rejection *rejection_new(int grpc_status, const char *text);
 /* Takes the client's next bytes, from the preface on, and appends the answers to `out`. */
 void rejection_answer(struct rejection *r, struct slice in, struct buffer *out);

@@ -11,7 +11,7 @@
 
 enum {
     RESOLVER_ADDRESSES_MAX = 16, /* of one name; further addresses are ignored */
-    RESOLVER_INTERVAL_MS = 1000, /* minimum time between two lookups of a name */
+    RESOLVER_INTERVAL_MS = 1000, /* minimum time between the starts of a resolver's lookups */
 };
 
 struct resolver;

@@ -21,13 +21,13 @@ struct tls {
     /* Why the certificate files and the lists, as last read, are not in use; "" if they are. */
     char context_why[TLS_WHY_BYTES], lists_why[TLS_WHY_BYTES];
     STACK_OF(X509) * chain;        /* owned: this member's certificate and its CAs */
-    STACK_OF(X509) * cas;          /* owned: the CAs of the last context that was read */
+    STACK_OF(X509) * cas;          /* owned: the CAs of the last context from read_context */
     struct tls_lists *lists;       /* owned */
     struct tls_admitted *admitted; /* owned; only a Byzantine member loads it */
     _Atomic int64_t not_after;     /* UNIX time; the earliest of `chain` */
     _Atomic int64_t not_before;    /* the start of that same certificate */
 
-    pthread_mutex_t mutex; /* guards the fields below */
+    pthread_mutex_t mutex; /* guards the fields below; their writer may read them without it */
     SSL_CTX *context;      /* owned reference */
     struct tls_members members;
 };

@@ -23,9 +23,10 @@ struct tls_reload {
     bool outdated;           /* crl.pem was read, and is older than a list in force */
     uint32_t cut;            /* connections whose certificates are now revoked */
     uint32_t unadmitted;     /* connections that admitted.txt no longer admits */
-    char why[TLS_WHY_BYTES]; /* "" unless a file is unusable; its previous content stays in use */
+    char why[TLS_WHY_BYTES]; /* "" unless a file is unusable */
 };
-/* Reads the files if they have changed or were unusable. */
+/* Reads the files if they have changed or were unusable. An unusable file does not replace a usable
+ * one that is in force. */
 struct tls_reload tls_reload(struct tls *t);
 /* Like tls_reload, but a new certificate must match `members`, which then replace the setting
  * tls_members. */
