@@ -11,7 +11,7 @@
 
 struct held {
     struct tls_list list;
-    bool in_file;
+    bool in_file; /* only the thread that changes the lists uses it, without the mutex */
     enum {
         HELD_NEWEST,    /* the newest of its series, or its CA is unknown */
         HELD_RIVAL,     /* from another history of its CA; in force beside the newest */

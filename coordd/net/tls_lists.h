@@ -43,7 +43,7 @@ void tls_lists_settle(struct tls_lists *l, const STACK_OF(X509) * cas);
 
 /* Returns a number that changes with the lists in force. */
 uint64_t tls_lists_version(const struct tls_lists *l);
-/* Returns whether crl.pem has a list that is superseded, but only by lists outside the file. */
+/* Returns whether crl.pem has a list that is superseded, and that none in the file outranks. */
 bool tls_lists_outdate_file(const struct tls_lists *l);
 
 /* A list for the cell. A higher rank, compared as bytes, replaces a lower one of its series. */
@@ -56,8 +56,9 @@ typedef void tls_take_list(void *context, const struct tls_shared_list *list);
 /* Passes on each list in force whose CA is known. The argument is borrowed for the call. */
 void tls_lists_share(const struct tls_lists *l, tls_take_list *take, void *context);
 
-/* Adds to `report` the hash of the lists in force and the number of their entries. Also adds
- * warnings about the lists, and about the CAs that were seen in the last day. */
+/* Adds to `report` a hash of the lists that tls_lists_share passes on, and the number of entries in
+ * all lists in force. Also adds warnings about the lists, and about the CAs outside `cas` that were
+ * seen in the last day. */
 void tls_lists_report(struct tls_lists *l, const STACK_OF(X509) * cas, struct tls_report *report);
 
 #endif

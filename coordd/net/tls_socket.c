@@ -138,8 +138,8 @@ static enum tls_step step_after(struct tls_socket *s, int result)
     return TLS_STEP_FAILED;
 }
 
-/* Fails a connection that updates its key too often. OpenSSL calls this when its handshake state
- * changes, so not for application data. */
+/* Fails an accepted connection whose peer updates its key too often. OpenSSL calls this when its
+ * handshake state changes, so not for application data. */
 static void limit_key_updates(const SSL *ssl, int where, int result)
 {
     struct tls_socket *s = BIO_get_data(SSL_get_rbio(ssl));

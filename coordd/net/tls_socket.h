@@ -14,8 +14,8 @@ enum {
     /* A connection fails if its handshake, or a single SSL_read, takes in more than this and still
      * needs more input. */
     TLS_OVERHEAD_BYTES_MAX = 256 * 1024,
-    /* A peer that changes its key more often than this is disconnected, because each change costs
-     * the reading thread time. */
+    /* An accepted connection fails if its peer changes its key more often than this, because each
+     * change costs the reading thread time. */
     TLS_KEY_UPDATES_PER_SECOND = 32,
 };
 
@@ -23,14 +23,14 @@ enum tls_step { TLS_STEP_DONE, TLS_STEP_READ, TLS_STEP_WRITE, TLS_STEP_FAILED };
 
 struct tls_socket;
 
-/* `fd` is borrowed until tls_socket_free. */
+/* `fd` is borrowed. tls_socket_free neither uses nor closes it. */
 struct tls_socket *tls_socket_new(SSL_CTX *context, int fd, bool accepts);
 void tls_socket_free(struct tls_socket *s);
 
 /* Advances the handshake. It reads nothing beyond the handshake, so the first application data
  * makes `fd` readable. */
 enum tls_step tls_socket_handshake(struct tls_socket *s);
-/* Returns OpenSSL's reason for TLS_STEP_FAILED, or NULL if the connection just ended. */
+/* Returns OpenSSL's reason for TLS_STEP_FAILED, or NULL if it has none, as after a hang-up. */
 const char *tls_socket_failure(const struct tls_socket *s);
 /* Returns the SSL object, only for reading the peer's certificates, which do not change after the
  * handshake. */

@@ -29,13 +29,13 @@ struct connection_counts {
 struct connection {
     enum connection_kind kind;
     int fd;                /* set by connection_add */
-    bool lacks_tls;        /* `tls = require` would refuse it; counted as plain */
+    bool lacks_tls;        /* `tls = require` would refuse it or a call; counted as plain */
     bool reserved;         /* it has one of the places for members */
     bool has_share;        /* its principal may not take all connections or calls */
     bool is_carrier;       /* dialled for forwarded calls, and read like a client */
     const char *principal; /* copied */
     int64_t certificate_start_s, certificate_end_s; /* of a caller's certificate: Unix time, or 0 */
-    struct tls_socket *socket;                      /* owned; NULL without TLS */
+    struct tls_socket *socket;                      /* owned; NULL unless CONNECTION_TLS */
     struct unfinished *unfinished;                  /* owned; NULL unless it was accepted */
     struct connection_counts *counts;               /* borrowed until connections_detach; or NULL */
     const void *verifier;                           /* only compared, by connections_cut */
@@ -44,7 +44,7 @@ struct connection {
     atomic_uint holders;
     atomic_bool was_read, was_written, closed;
     atomic_bool overflowed;  /* it has exceeded a bound of unfinished.h */
-    _Atomic int64_t read_ns; /* of the last read; 0 before connection_time_reads */
+    _Atomic int64_t read_ns; /* 0 until connection_time_reads sets it; then each read renews it */
     struct window_updates window_updates;
     uint64_t counted_bytes; /* see connection_counted_bytes */
 };

@@ -1,9 +1,9 @@
 /* grpc_late_tags.c - keeps gRPC's list of pending operations short (docs/internals/tuning.md).
  *
  * A debug check of gRPC lists the tag of every pending operation, and searches that list at each
- * completion. Each idle stream has two pending operations. The linker routes both calls here, and
- * an operation is listed only when it completes. CoordGrpc.cmake finds the two names, which also
- * encode the types of the parameters.
+ * completion. Each idle stream has two pending operations. The linker routes grpc_cq_begin_op and
+ * grpc_cq_end_op here, and an operation is listed only when it completes. CoordGrpc.cmake finds
+ * their mangled names, which also encode the types of the parameters.
  *
  * A queue then no longer counts its pending operations. It must not be shut down before all of
  * them have completed. */

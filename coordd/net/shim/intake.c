@@ -49,7 +49,8 @@ void intake_leave(void)
     current = NULL;
 }
 
-/* Gets the event with which gRPC registered `fd`. Returns false if `fd` is no client's socket. */
+/* Gets the event with which gRPC registered `fd`. Returns false unless `fd` is read like a client's
+ * socket. */
 static bool registration_of(int fd, struct epoll_event *ret)
 {
     if (fd >= CONNECTION_DESCRIPTORS_MAX)

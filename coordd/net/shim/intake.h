@@ -29,7 +29,8 @@ struct intake {
     uint32_t reads;    /* reads of clients' sockets since then */
 };
 
-/* Call these around each call in which gRPC may poll. `intake` is borrowed until intake_leave. */
+/* Call these around a call into gRPC whose polls should put members first. `intake` is borrowed
+ * until intake_leave. */
 void intake_enter(struct intake *intake);
 void intake_leave(void);
 
@@ -37,8 +38,8 @@ void intake_leave(void);
  * such call. */
 void intake_prefer(int fd);
 
-/* Call this before each read from a socket that gRPC has. If it returns false, the read must fail
- * with EAGAIN; gRPC will be told again that the socket is readable. */
+/* Call this before reading data from a socket that connection_find knows. If it returns false, the
+ * read must fail with EAGAIN; gRPC will be told again that the socket is readable. */
 bool intake_may_read(int fd);
 
 /* Call this before any descriptor is closed. */
