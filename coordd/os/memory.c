@@ -112,7 +112,7 @@ uint64_t memory_bytes(const char *root)
  * allocator. */
 uint64_t memory_for_state(const char *root)
 {
-    /* SERVER_BYTES is the size of a server without a state. */
+    /* SERVER_BYTES is set aside for the server itself. */
     enum { SERVER_BYTES = 100 << 20, STATE_BYTES_MIN = 4 << 20 };
     uint64_t bytes = memory_bytes(root);
     if (bytes < SERVER_BYTES + 3 * STATE_BYTES_MIN)

@@ -9,8 +9,8 @@
  * `root` is the folder that has /proc and /sys, or "" for the system's own. Returns 0 if nothing is
  * known. */
 uint64_t memory_bytes(const char *root);
-/* Returns the bytes of memory for the state, or 0 if the memory is not known. Each cell's default
- * limit on its state is derived from this. */
+/* Returns the bytes of memory for the state, or 0 if the memory is not known. The cells of a
+ * process share them. */
 uint64_t memory_for_state(const char *root);
 /* The default limit on connections of clients. */
 uint32_t memory_for_connections(const char *root);

@@ -1,5 +1,4 @@
-/* say.h - the output of coordd's offline commands: one line per call, with control characters
- * escaped. */
+/* say.h - prints lines for the user of a coordd command, with control characters escaped. */
 #ifndef COORD_OS_SAY_H
 #define COORD_OS_SAY_H
 

@@ -1,8 +1,8 @@
 /* scope.h - the cell that a thread works for.
  *
- * Its log lines name that cell, and its disk operations are watched as that cell's. A new thread
- * has the scope of the thread that starts it. The network thread enters a cell's scope for each
- * step. */
+ * A scope gives log lines the cell's name, and records the disk operations in progress. The cell's
+ * watchdog looks only at the scope of its host. thread_start passes the caller's scope on to the
+ * new thread. The network thread enters a scope to step a cell. */
 #ifndef COORD_OS_SCOPE_H
 #define COORD_OS_SCOPE_H
 

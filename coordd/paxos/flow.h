@@ -14,7 +14,8 @@
 
 #include "coordd/paxos/message.h"
 
-/* An entry is in flight from when it is sent until the follower reports that it has stored it. */
+/* An entry is in flight from when it is sent until the follower reports that it has stored it, or
+ * the leader goes back to send it again. */
 enum {
     FLOW_ENTRIES = 128,     /* the limit on entries in flight to a near follower */
     FLOW_ENTRIES_MAX = 448, /* the limit grows with the round trip, up to this */
@@ -95,8 +96,8 @@ void flow_on_held(struct flow *f, uint64_t held, uint32_t lease_ms, uint32_t hea
 /* The follower's answer to `round` reports a gap after `held`. Returns true if the entries after
  * `held` must be sent again. */
 bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round);
-/* The link has come up or gone down. Resets the window, and goes back to the slot after `held`.
- * `held` is 0 if the leader does not know it. */
+/* Starts over, as on a new link: resets the window, and goes back to the slot after `held`. If the
+ * leader does not know `held`, it passes 0, and `anchor` is used instead. */
 void flow_on_link(struct flow *f, uint64_t held, int64_t now_ns);
 /* Returns true, and begins probing, if the entries in flight are overdue and must be sent again.
  * `held` is 0 if the leader does not know it. */

@@ -36,7 +36,7 @@ struct unfinished *unfinished_new(void);
 void unfinished_free(struct unfinished *u);
 
 /* Takes the client's next bytes, from the preface on. Returns NULL, or the bound that they exceed.
- * After that, the connection must not be read again. */
+ * Once a bound is exceeded, the connection must not be read again. */
 const char *unfinished_received(struct unfinished *u, struct slice bytes);
 /* Takes the server's next bytes. */
 void unfinished_sent(struct unfinished *u, struct slice bytes);

@@ -7,7 +7,7 @@ enum {
     TYPE_WINDOW_UPDATE = 8,
     AT_INCREMENT = 9,
     /* A write of up to this many pieces ends at a frame's end. gRPC splits only a write of far more
-     * pieces, and then not between frames. */
+     * pieces, and may then cut through a frame. */
     PIECES_MAX = 32,
 };
 
