@@ -144,8 +144,8 @@ static void land(struct flow *f, uint64_t slot)
 
 /* Adapts a window that was full with `before` bytes, some of which the follower has now stored. In
  * each round trip the window of bytes doubles while messages queue for less than an eighth of the
- * lease, and halves if they queue for more than a third. If the number of entries was the limit, it
- * can only shrink. */
+ * lease, and halves if they queue for more than a third. If only the limit on entries was reached,
+ * the window of bytes does not grow. */
 static void adapt_window(struct flow *f, uint64_t before, uint32_t lease_ms, uint32_t heartbeat_ms)
 {
     int64_t queued_ns = f->stalest_ns - f->fastest_ns - ms_to_ns(heartbeat_ms);
@@ -190,8 +190,8 @@ static void start_over(struct flow *f, uint64_t held, int64_t now_ns)
     f->progress_ns = now_ns;
 }
 
-/* The follower reports a gap in its answer to each message that follows the gap. The leader goes
- * back only once, unless the follower has seen a round that was sent after the resent entries.
+/* The follower may report the same gap in its answer to each later message. The leader goes back
+ * only once, unless the follower has seen a round that was sent after the first resent entries.
  * Otherwise each duplicate would cause more duplicates, until a narrow link carried nothing
  * else. */
 bool flow_on_gap(struct flow *f, uint64_t held, uint64_t round)
@@ -216,7 +216,7 @@ bool flow_tick(struct flow *f, uint64_t held, int64_t now_ns)
     if (f->next == f->anchor + 1 || f->arrived_ns <= f->progress_ns ||
         now_ns - f->arrived_ns <= ms_to_ns(FLOW_RESEND_MS))
         return false;
-    /* The follower's disk is full or hangs, or the link has lost a message. */
+    /* The follower may be slow or out of room, or the link may have lost a message. */
     if (!f->probing)
         f->overdue_bytes = f->flight_bytes;
     f->probing = true;

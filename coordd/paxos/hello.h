@@ -29,9 +29,9 @@ enum {
     HELLO_REPORT_MS = 4 * HELLO_REPEAT_MS,
 };
 
-/* A hold keeps the feature level from rising by itself. Its number is the held level, plus
- * HOLD_RELEASE for each time that a hold was lifted, so the number only rises. Programs below
- * LEVEL_ACCESS do not know that a hold can be lifted. */
+/* A hold keeps the feature level from rising by itself. Its number modulo HOLD_RELEASE is the held
+ * level. hello_release lifts a hold by moving to the next multiple of HOLD_RELEASE, so the number
+ * only rises. Programs below LEVEL_ACCESS do not know that a hold can be lifted. */
 enum { HOLD_RELEASE = 256 };
 
 struct hello {

@@ -3,7 +3,7 @@
 
 #include "coordd/paxos/core.h"
 
-enum { TRIP_SAMPLES = 4 }; /* each new sample has a weight of 1/4 in the smoothed round trip */
+enum { TRIP_SAMPLES = 4 }; /* an ordinary sample has a weight of 1/4 in the smoothed round trip */
 
 /* Returns `ms` in ns, less the margin for clock rates. Until that time has passed here, `ms` has
  * certainly not passed at a follower. */

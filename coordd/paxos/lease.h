@@ -17,9 +17,9 @@
 
 enum {
     LEASE_FIRM_TRIPS = 4, /* the least firm part, in round trips to a quorum; lease_ms caps it */
-    /* The longest interval between heartbeats that the firm part covers. With a longer one, the
-     * lease lapses in between. Otherwise a long lease_ms would also delay the successor of a dead
-     * process. */
+    /* The longest interval between heartbeats that is added to the firm part. With a longer one,
+     * the lease can lapse in between. Without this limit, a long lease_ms would also delay the
+     * successor of a dead process. */
     LEASE_BRIDGED_MS_MAX = 110,
 };
 
@@ -27,7 +27,7 @@ struct leader_lease {
     int64_t until_ns;   /* the end of the lease; NEVER_NS: the leader is a quorum by itself */
     int64_t granted_ns; /* sending time of the latest round that a quorum granted */
     int64_t trip_ns;    /* how long a quorum takes to grant, smoothed; 0: not known */
-    int64_t renew_ns;   /* the earliest time for another round that renews the lease */
+    int64_t renew_ns;   /* the earliest time for an extra round to renew the lease */
     bool quiet;         /* clients are idle, so heartbeats may be fewer (paxos_set_quiet) */
 };
 

@@ -58,7 +58,7 @@ void reconfigure_adopt(struct paxos *p, const struct cell_config *list, struct p
     }
     if (p->role != PAXOS_FOLLOWER &&
         (list->configuration > m->applied.configuration || !membership_votes(m, m->self))) {
-        /* This member has lost its vote, or must fetch entries, which only a follower does. */
+        /* This member has lost its vote, or must follow until it has applied the new voters. */
         become_follower(p, out);
         election_back_off(p);
     }

@@ -1,7 +1,8 @@
 /* record.c - keeps the member_record (cell_config.h) in the storage current.
  *
- * Writes become durable in order. A record is therefore on disk before any row of its level, and
- * before any promise in a configuration that its `chosen` covers. */
+ * Writes become durable in order. A raised level is therefore on disk no later than the rows of
+ * that level. Likewise, a `chosen` that covers a change of voters is on disk no later than the
+ * first promise in the new configuration. */
 #include "coordd/paxos/core.h"
 
 static void halt_removed(struct paxos_effects *out)

@@ -13,8 +13,8 @@
  *   RB1  every position in a table was durable in that member's log.
  *   RB2  a member votes only in ROLLBACK_CURRENT.
  *
- * An old or lost table detects fewer rollbacks, and does no other harm. So nothing waits until the
- * table is saved. */
+ * An old or lost table detects fewer rollbacks, but never a false one. So no vote or answer waits
+ * until the table is saved. */
 #ifndef COORD_PAXOS_ROLLBACK_H
 #define COORD_PAXOS_ROLLBACK_H
 

@@ -126,7 +126,7 @@ bool paxos_stays_after_stall(const struct paxos *p)
     return p->now_ns < stays_until_ns(p);
 }
 
-/* Returns since when the leader's disk counts as silent. After a stall of all disks, the leader's
+/* Returns since when the leader's disk counts as silent. After a tolerated stall (ST1, ST3), that
  * disk gets the full time to recover. */
 static int64_t own_disk_silent_since_ns(const struct paxos *p)
 {

@@ -52,7 +52,7 @@ void stall_on_lost(struct paxos *p, uint32_t place);
 void stall_on_held(struct paxos *p, uint32_t place);
 /* Returns true if the leader should step down. leader_tick calls it. */
 bool stall_tick(struct paxos *p);
-/* Returns how long no slot has been chosen, although a quorum could have stored one. */
+/* Returns the time since the stall timer was restarted, or the leader last tolerated a stall. */
 int64_t stall_length_ns(const struct paxos *p);
 /* True if the follower has stored none of its entries in flight for more than a lease plus the
  * round trip, or reports a hung or full disk. */
