@@ -272,7 +272,7 @@ static bool has_priority(const struct replica *r, uint32_t id)
     return m != NULL && m->priority != 0;
 }
 
-/* Every member records the time, so the limit holds whoever leads next. */
+/* Every member records the time, because another one may lead next. */
 void member_admin_leader_changed(struct replica *r, uint32_t before, uint32_t now)
 {
     if (before != now && (has_priority(r, before) || has_priority(r, now)))

@@ -58,8 +58,8 @@ void member_admin_tick(struct replica *r);
 /* Replaces the reserved empty batch in `proposal` by the edited member list, if its slot is next
  * and the edit is still valid. Call it before each proposal in ADMIN_RESERVED. */
 void member_admin_fill_slot(struct replica *r, struct paxos_event *proposal);
-/* Proposes the planned change of voters once they have caught up. Call it after the HandOver entry
- * is applied. Returns true if the change is proposed, or still waits. */
+/* Proposes the planned change of voters once a majority of the new voters has caught up. Call it
+ * after the HandOver entry is applied. Returns true if the change is proposed, or still waits. */
 bool member_admin_change_voters(struct replica *r);
 
 #endif

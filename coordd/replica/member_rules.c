@@ -1,6 +1,6 @@
 /* member_rules.c - validates an operator's request and records it in the list; see
  * member_policy.h. A client repeats a request whose answer was lost, so a request that is already
- * in force succeeds and changes nothing. */
+ * in force should succeed and change nothing. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -119,7 +119,7 @@ enum err member_set_address(struct member_edit *edit, struct cell_member *m, con
 
 /* ---- add, replace, join ---- */
 
-/* The hash is never 0, which marks a member that had no token. */
+/* The hash is never 0, because 0 marks a member without a token. */
 static uint64_t token_hash(ProtobufCBinaryData secret)
 {
     return hash_bytes(0, slice_of(secret.data, secret.len)) | 1;

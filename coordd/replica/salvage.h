@@ -4,11 +4,11 @@
  * Only those that cannot have been chosen are discarded: entries after a barrier of a higher
  * ballot, and entries of an earlier configuration after a change of voters. Pure.
  *
- * Survivors are ranked by `term`, then `kept_slot`. A log with a leader's barrier has all writes
- * that earlier leaders acknowledged, and that leader's own writes follow the barrier without a gap.
- * The ballots of the rows prove nothing: a member that catches up stores old entries in a new
- * ballot. A barrier counts only if it is known to be chosen, or a write follows it. Otherwise a
- * later leader may have chosen older writes in its place. */
+ * Survivors of one epoch are ranked by `term`, then `kept_slot`. A log with a leader's barrier has
+ * all writes that earlier leaders acknowledged, and that leader's own writes follow the barrier
+ * without a gap. The ballots of the rows prove nothing: a member that catches up stores old entries
+ * in a new ballot. A barrier after `kept_slot` does not count, because a later leader may have
+ * chosen older writes in its place. */
 #ifndef COORD_REPLICA_SALVAGE_H
 #define COORD_REPLICA_SALVAGE_H
 

@@ -169,7 +169,7 @@ static void arrived(struct replica *r)
     } else if (!trusted || (paxos_lost(r->paxos) ? in->slot < paxos_needs(r->paxos)
                                                  : in->slot <= paxos_applied(r->paxos))) {
         /* Drop the snapshot. Meanwhile the log has caught up, the snapshot has become too old, or
-         * its sender's state has turned out to be wrong. */
+         * this member has stopped trusting its sender. */
         transfer_end(&r->snapshots);
     }
 }
