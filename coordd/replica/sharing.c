@@ -30,7 +30,7 @@ const struct revocations *replica_revocations(struct engine *e)
     struct replica *r = replica_of(e);
 
     if (r->sharing.known.changes == 0)
-        read_state(r); /* before the first step */
+        read_state(r); /* a caller may ask before the first step */
     return &r->sharing.known;
 }
 

@@ -5,7 +5,7 @@
  * no leader, and a member that joins or was away gets the lists without waiting for the state. The
  * leader puts what the state lacks into the log, so that backups have it too.
  *
- * Only programs of LEVEL_BOUNDS get the messages, and only a cell of that level stores lists. */
+ * Programs below LEVEL_BOUNDS get no such messages, and a cell below that level stores no lists. */
 #ifndef COORD_REPLICA_SHARING_H
 #define COORD_REPLICA_SHARING_H
 

@@ -63,8 +63,8 @@ void rpc_call_release(struct rpc_call *c)
     grpc_slice_unref(c->answer);
 }
 
-/* tests/e2e/members/test_join.py checks that gRPC still uses the first text. The errors of
- * tls_dial.c use the same texts. */
+/* tests/e2e/members/test_join.py checks that gRPC still uses the first text. tls_dial.c uses
+ * the same texts when it cannot connect. */
 struct rpc_failure rpc_failure_of(const char *text)
 {
     return (struct rpc_failure){.unconnected = strstr(text, "failed to connect") != NULL,

@@ -31,7 +31,7 @@ void rpc_call_release(struct rpc_call *c);
 /* Facts about a failure that gRPC gives only in the text of a status. */
 struct rpc_failure {
     bool unconnected; /* the request was not sent */
-    bool refused;     /* nobody listens at the address */
+    bool refused;     /* the connection was refused, as when nobody listens at the address */
 };
 struct rpc_failure rpc_failure_of(const char *text);
 

@@ -1,9 +1,9 @@
 /* peers.c - the table of peers: the servers of the member list, and guests.
  *
- * A guest is a caller that the list does not name. It may know a newer list, or it may have been
- * removed without knowing; the replica finds out which. A guest is never dialled, and its link is
- * closed after a while unless the list names it by then. A member that leaves the list becomes a
- * guest if there is room, so the last messages to it still arrive. */
+ * A guest is a caller that the list does not name as a server. It may know a newer list, or it may
+ * have been removed without knowing; the replica finds out which. A guest is never dialled, and its
+ * link is closed after a while unless it is a listed server by then. A member that leaves the list
+ * becomes a guest if there is room, so the last messages to it still arrive. */
 #include <string.h>
 
 #include "coordd/rpc/link.h"

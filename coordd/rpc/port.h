@@ -1,7 +1,7 @@
 /* port.h - the gRPC server of a process. All its cells share it.
  *
- * The listener admits a connection without knowing a cell. Each call then picks its cell (cells.c),
- * and goes to that cell's struct rpc (rpc.h).
+ * The listener admits a connection without knowing a cell. Each call then picks its cell (cells.c).
+ * A cell that is up has a struct rpc (rpc.h) for its clients' streams and its links.
  *
  * One thread uses a port and all its rpcs: the one that calls port_poll. Only port_wake may be
  * called from another. */
@@ -36,8 +36,9 @@ struct port;
 /* A cell as callers name it. It lives as long as its port, also while it has no rpc. */
 struct port_cell;
 
-/* Listens on options->listen and, if that is reachable over loopback, on the abstract UNIX socket
- * coord-<IP address>-<port>. On failure, `why` (RPC_WHY_BYTES) has a message. */
+/* Listens on options->listen and, if its host is a loopback or wildcard address or "localhost", on
+ * the abstract UNIX socket coord-<loopback address>-<port>. On failure, `why` (RPC_WHY_BYTES) has a
+ * message. */
 MUST_USE enum rpc_result port_new(const struct port_options *options, struct port **ret, char *why);
 /* Listens as port_new would, and closes the sockets again. */
 MUST_USE enum rpc_result port_try_listen(const char *listen, char *why);
@@ -47,8 +48,7 @@ void port_stop(struct port *port);
 /* Frees the port, and stops it first if necessary. Accepts NULL. */
 void port_free(struct port *port);
 
-/* Adds a cell. `id` is NULL and `name` is empty if the cell's directory cannot be read. Both are
- * copied. */
+/* Adds a cell. `id` is NULL and `name` is empty if they are not known. Both are copied. */
 struct port_cell *port_add_cell(struct port *port, const uint8_t *id, const char *name);
 /* Sets the id and name of a cell that has no rpc, with the rules of port_add_cell. */
 void port_cell_rename(struct port_cell *cell, const uint8_t *id, const char *name);
@@ -60,13 +60,13 @@ void port_cell_hide(struct port_cell *cell, bool is_hidden);
 void port_set_default(struct port *port, const char *name);
 /* Sets the text with which the cell's calls are refused, as UNAVAILABLE, while it has no rpc. */
 void port_cell_explain(struct port_cell *cell, const char *text);
-/* Like port_cell_explain, but for a cell that has failed or was stopped. Its peers treat it like a
- * process that has ended. */
+/* Like port_cell_explain, but for a cell that has failed or was stopped. A peer that dials a link
+ * to it treats it like a process that has ended. */
 void port_cell_set_down(struct port_cell *cell, const char *reason);
 
-/* Sends what is queued, then waits until something happened or deadline_ns
- * (the lease clock) came, and hands over what has arrived: members' messages first, and
- * clients' for one slice. Returns at once after a port_wake, and while work is left over. */
+/* Starts writing what is queued, waits until something happens or deadline_ns (the lease clock)
+ * comes, and hands over what has arrived, in the order that round.c describes. It does not wait
+ * after a port_wake, or while work is left over. */
 void port_poll(struct port *port, int64_t deadline_ns);
 /* Returns when the last port_poll began, or stopped waiting. */
 int64_t port_woke_ns(const struct port *port);
@@ -83,10 +83,10 @@ void port_flush(struct port *port);
 uint32_t port_client_connections(const struct port *port);
 uint32_t port_client_connections_max(const struct port *port);
 enum tls_mode port_tls_mode(const struct port *port);
-/* Returns the number of accepted connections that `tls = require` would refuse, including those of
- * members. */
+/* With `tls = allow`, returns the number of accepted connections that `require` would refuse,
+ * including those of members. */
 uint32_t port_plain_connections(const struct port *port);
-/* Returns the number of a principal's connections, for transport_status. */
+/* Returns how many connections count towards a principal's quota, for transport_status. */
 uint32_t port_connections_of(const void *port, const char *principal);
 
 const struct rpc_addresses *port_addresses(const struct port *port);

@@ -3,9 +3,9 @@
  * Members come first. While the thread keeps up, it serves each completion as gRPC hands it over.
  * If RPC_SLICE_MS pass without a look at the members' sockets, it empties gRPC's queue instead:
  * members' completions are served, and clients' wait in the backlog. A round serves the backlog
- * for one slice and writes to streams for another. No client's socket is read until the backlog is
- * empty and all due writes have begun. So the backlog has at most three completions for each
- * stream.
+ * for one slice and writes to streams for another. The thread polls no client's socket until the
+ * backlog is empty and all due writes have begun. The backlog has at most three completions for
+ * each stream.
  *
  * All cells of the port share these slices, and their clients are served in the order of arrival.
  */
@@ -47,8 +47,9 @@ static bool is_behind(const struct port *port)
  * sockets have not been looked at for a slice.
  *
  * A round should reach the clients' input if there is any, because the leader begins a slot after a
- * round without new commands. So completed writes do not count towards RPC_ROUND_EVENTS_MAX, and
- * polling goes on after a call without a completion if `intake.more` is set. */
+ * round without new commands. So completions with `of_output` do not count towards
+ * RPC_ROUND_EVENTS_MAX, and polling goes on after a call without a completion if `intake.more` is
+ * set. */
 static bool serve_in_order(struct port *port, int64_t wait_ns)
 {
     for (int i = 0; i < RPC_ROUND_EVENTS_MAX; wait_ns = 0) {
