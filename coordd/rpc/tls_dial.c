@@ -51,7 +51,7 @@ static bool wait_for(struct tls_dial *d, short events, int64_t until_ns)
 
 static bool begin_connect(struct tls_dial *d, const struct address *to)
 {
-    /* gRPC sets the same timeout on the sockets that it connects. */
+    /* The timeout is the channel's keepalive timeout, as on sockets that gRPC connects itself. */
     const int yes = 1, unacknowledged_ms = d->is_carrier ? FORWARD_TIMEOUT_MS : RPC_PEER_TIMEOUT_MS;
     struct addrinfo *found = NULL;
     int error = 0;

@@ -1,5 +1,5 @@
-/* unary.h - makes and answers single calls between servers, without a local replica. Unlike those
- * of probe.h, the calls do not block: they run in the rounds of the port. */
+/* unary.h - makes single calls to other servers, and answers calls that need no replica. Unlike
+ * those of probe.h, the calls do not block: they run in the rounds of the port. */
 #ifndef COORD_RPC_UNARY_H
 #define COORD_RPC_UNARY_H
 

@@ -1,5 +1,5 @@
-/* carrier.c - connections for forwarded calls. They are dialled on demand. Both sides read them
- * like clients' connections, so links come first (intake.h). */
+/* carrier.c - connections for forwarded calls. Both sides read them like clients' connections, so
+ * links come first (intake.h). */
 #define _GNU_SOURCE
 #include <poll.h>
 #include <stdlib.h>

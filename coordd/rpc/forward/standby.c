@@ -8,8 +8,8 @@
 
 enum {
     /* Standbys are admitted up to ADMITTED_EIGHTHS of each limit on connections, and kept up to
-     * KEPT_EIGHTHS. The gap keeps a standby from displacing the others, and a principal's share
-     * (tally.h) is never used up at KEPT_EIGHTHS. */
+     * KEPT_EIGHTHS. The gap keeps a standby from displacing the others. KEPT_EIGHTHS is below the
+     * three quarters that a lone principal may take (tally.h). */
     ADMITTED_EIGHTHS = 4,
     KEPT_EIGHTHS = 5,
     TEND_MS = 250,

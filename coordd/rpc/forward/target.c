@@ -4,7 +4,8 @@
  *   coord-forward: N        at member N; a stream is forwarded only if N leads
  *
  * A call for the leader that cannot be forwarded is served here, which redirects it. An Execute
- * for member N gets FAILED_PRECONDITION instead, and the client knows that N has not seen it. */
+ * for member N gets FAILED_PRECONDITION instead, and the client knows that N has not seen it.
+ * A Byzantine cell refuses both kinds of call. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -19,7 +19,7 @@ struct value {
     struct blob *bytes; /* owned; each piece has a reference too */
 };
 
-/* A part of one large message, or a run of small messages. It has either `blob` or `own`. */
+/* A run of an outbox's bytes. They are in `own` if `blob` is NULL. */
 struct piece {
     struct list place;
     struct blob *blob;   /* owned reference: a whole message, or a value */
@@ -99,7 +99,7 @@ static void put_value(struct outboxes *all, struct outbox *o, struct slice bytes
 /* ---- finding values ---- */
 
 /* Skips to the next large field that begins within `within_bytes`, and returns its content. That is
- * empty if there is none, or if the bytes are no message. */
+ * empty if there is none, or if a fixed-width field or malformed bytes come first. */
 static struct slice next_large_field(struct reader *r, size_t within_bytes)
 {
     for (size_t left = r->left; !r->failed && r->left > 0 && left - r->left <= within_bytes;) {

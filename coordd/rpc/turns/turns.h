@@ -62,7 +62,7 @@ enum {
 /* What the kernel knows of the connection of a turn. */
 struct turn_report {
     int64_t at_ns;            /* the time of the report, read after the other fields */
-    int64_t round_trip_ns;    /* the connection's shortest round trip so far */
+    int64_t round_trip_ns;    /* the connection's shortest round trip of the last minutes */
     uint64_t delivered_bytes; /* since the connection began, with those acknowledged selectively */
     uint64_t in_flight_bytes;
     bool is_done; /* the turn's last byte is acknowledged, or the connection has ended */
@@ -108,7 +108,8 @@ struct turns {
     uint64_t load_bytes_s;
     bool serves_newest; /* the newest waiter is next, and not the oldest */
     int64_t looked_ns;
-    int64_t first_ack_ns; /* the shortest time to a turn's first acknowledgement, or NEVER_NS */
+    /* The shortest time to the first acknowledgement of a turn that began idle, or NEVER_NS. */
+    int64_t first_ack_ns;
 
     struct turns_tally sample; /* covers some milliseconds; for the limit on the rate */
     /* The best sample of this period, and that of the one before or else an assumed rate. */
@@ -117,7 +118,7 @@ struct turns {
     struct turns_tally period; /* covers more than a horizon; for the limit on the count */
     int64_t turns_ns;          /* the sum of the times that turns used the line in this period */
     bool was_full;             /* a waiter found no room in this period */
-    uint64_t last_bytes_s;     /* the throughput of the period before */
+    uint64_t last_bytes_s;     /* the throughput of the last period that was measured */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     uint64_t largest_bytes;    /* the size of the largest turn at the last look */
     uint32_t count_max;
