@@ -29,7 +29,7 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 struct founding {
     struct seat_backup backup; /* in: as reported; out: the newest backup */
     bool only_reads, skips_wait;
-    struct fullest_backup fullest, of_others; /* out: this seat's; in: as the other seats report */
+    struct fullest_backup fullest, of_others; /* out: this seat's; in: see pass_fullest_backup */
     struct founding_status status;            /* set once `done` is true */
     bool done;                                /* the cell has been founded */
     char why[SETTINGS_WHY_BYTES]; /* "", or why the founding must be tried again later */

@@ -347,7 +347,7 @@ static enum epoch_move decide(struct epoch_claim *c, int64_t now_ns)
     if (d.move == EPOCH_SET_ASIDE && would_forget(c, heard, v.count))
         d.move = EPOCH_TAKE_STANCE;
     if (is_marked(c, MARK_OVERTAKEN) && c->config->seating.in_memory)
-        d.move = EPOCH_SET_ASIDE; /* a memory cell waits for no operator */
+        d.move = EPOCH_SET_ASIDE; /* a memory cell discards overtaken data */
     /* The data is set aside only after the decision has stood for a while. The winner may have died
      * since its report, and then this data is the best that is left. */
     if (d.move != EPOCH_SET_ASIDE)

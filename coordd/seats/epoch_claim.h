@@ -31,7 +31,7 @@ static inline bool epoch_claim_votes(const struct epoch_claim *c)
 void epoch_claim_listen(struct epoch_claim *c, struct port_cell *cell);
 /* Starts the claim. Call it when the host has been loaded. */
 void epoch_claim_begin(struct epoch_claim *c);
-/* Call this before the host is closed. The server goes on answering, with this stance. */
+/* Call this before the host is closed. Later reports carry this stance. */
 void epoch_claim_pause(struct epoch_claim *c, enum epoch_stance stance);
 /* Forgets the epoch. Call this after epoch_claim_pause, when the directory is empty. */
 void epoch_claim_forget(struct epoch_claim *c);

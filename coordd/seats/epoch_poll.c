@@ -127,7 +127,7 @@ bool epoch_poll_is_at(const struct epoch_poll *c, const struct epoch_poll_entry 
 /* ---- answers ---- */
 
 /* Records who answers at the target's address, and expires the report of any server that has left
- * it: that server no longer claims or votes. */
+ * it, so that its claim or vote no longer counts. */
 static void set_incarnation(struct epoch_poll *c, struct epoch_poll_target *t, uint64_t incarnation)
 {
     for (struct epoch_poll_entry *e = c->entries; e < c->entries + EPOCH_POLL_MAX; e++)

@@ -14,7 +14,7 @@ enum {
     /* There is room for members, former members and seats. Further reports replace the oldest. */
     EPOCH_POLL_MAX = 2 * CELL_MEMBERS_MAX + SEATS_MAX,
     /* The interval between two questions to a closed port, or to any address while this server
-     * claims. A restarted majority takes longer than this to elect a leader. */
+     * claims. At the default lease, a restarted majority needs longer to elect a leader. */
     EPOCH_POLL_EVERY_MS = 200,
     EPOCH_POLL_REPORT_MS = UNARY_TIMEOUT_MS + 1000, /* a report counts for this long */
     EPOCH_POLL_STALL_MS = UNARY_TIMEOUT_MS / 2,     /* a longer gap between two steps is a stall */

@@ -8,8 +8,8 @@
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
 
-/* The backup with the most records among the last backups of a few epochs. All zero: there is
- * none. */
+/* The backup with the most records among the last backups of a few epochs. `records_count` is 0 if
+ * there is none. */
 struct fullest_backup {
     char name[NAME_MAX + 1];
     uint64_t epoch, records_count;
@@ -23,10 +23,10 @@ struct newest_backup {
     struct fullest_backup fullest; /* of the folder */
 };
 
-/* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Damaged ones
- * are logged. Returns false, with `why` (SETTINGS_WHY_BYTES), if the folder cannot be read or all
- * its backups are damaged, because founding without them would lose data. A missing folder counts
- * as empty if its parent exists. */
+/* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Logs those that
+ * it rejects. Returns false, with `why` (SETTINGS_WHY_BYTES), if the folder cannot be read or has
+ * only unusable backups of the cell, because founding without them could lose data. A missing
+ * folder counts as empty if its parent exists. */
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
 struct seat_backup newest_backup_rank(const struct newest_backup *b);

@@ -1,7 +1,7 @@
 /* order.h - an empty seat's side of `coordctl found`.
  *
- * An order is taken only while all seats are empty, is never stored, and lapses unless the client
- * repeats it. So it cannot cause a later founding. */
+ * An order is taken only if the last pass found all seats empty. It is kept only in memory, and
+ * lapses unless the client repeats it. So it cannot cause a founding much later. */
 #ifndef COORD_SEATS_ORDER_H
 #define COORD_SEATS_ORDER_H
 

@@ -7,7 +7,7 @@
 
 enum {
     ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
-    /* The least time from a look to the wake-up for the next one, while no turn can begin. */
+    /* The least delay of the wake-ups that repeat a look or a check for the waiters' answers. */
     LOOK_MS = 2,
     LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
     SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
