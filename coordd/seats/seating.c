@@ -31,8 +31,8 @@ enum {
     CALLED_MS = 100,    /* replaces COMPARE_MS while `is_called` */
     TELL_FIRST_MS = 1000,
     TELL_EVERY_MS = 5000,
-    REVIEW_MS = 1000, /* between reviews of the settings, and of an empty directory on disk */
-    REREAD_MS = 5000, /* between reads of the backups, while a new one would allow a founding */
+    REVIEW_MS = 1000, /* between two reviews of a seat on disk */
+    REREAD_MS = 5000, /* between reads of the backups, while a new one may end the wait */
     STOP_MS = 2000,   /* for the task under way; after that the cell is abandoned */
     TEXT_BYTES = 700,
 };
@@ -48,7 +48,7 @@ struct seating *seating_new(struct host *host, const struct serve_config *config
     m->scope.cell = name;
     m->claim.host = host;
     m->claim.config = &m->config;
-    m->activity = ENDED; /* until it is opened */
+    m->activity = ENDED; /* so that seating_step does nothing yet */
     return m;
 }
 

@@ -32,7 +32,7 @@ void seating_peek(struct seating *m);
 void seating_answer(struct seating *m, struct port_cell *cell);
 
 int64_t seating_wake_at_ns(const struct seating *m);
-/* Call this after each port_poll. A failure becomes a fault of the host. */
+/* Call this after port_poll. A failure becomes a fault of the host. */
 void seating_step(struct seating *m, int64_t now_ns);
 /* Call this before host_disconnect. */
 void seating_stop(struct seating *m);

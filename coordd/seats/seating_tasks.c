@@ -1,4 +1,4 @@
-/* seating_tasks.c - a seating's work on its directory. It blocks, so once the cell is open,
+/* seating_tasks.c - a seating's work on its directory. It blocks, so after seating_open,
  * seating.c runs each task in a thread of its own. */
 #define _GNU_SOURCE
 #include "coordd/seats/seating_tasks.h"
@@ -61,7 +61,7 @@ static int load_member(struct seating *m)
     m->self = self != NULL ? *self : (struct cell_member){0};
     m->is_misplaced = seat_is_misplaced(&m->config, &m->self);
     m->is_lent = false;
-    /* If this fails, `coordd recover` needs --seat. */
+    /* The file tells `coordd recover` that this member has a seat. */
     if (!m->config.seating.in_memory && !cell_file_exists(m->config.dir, CELL_FILE_SEATED))
         (void)cell_file_write(m->config.dir, CELL_FILE_SEATED, "");
     return status;

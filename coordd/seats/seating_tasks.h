@@ -43,7 +43,8 @@ struct seating {
     /* The task that closes the host, if it must wait for a review to end; or NULL. */
     int (*next_task)(struct seating *m);
 
-    /* During WORKING, the task's thread owns a closed host and the fields from `status` on. */
+    /* During WORKING, the task's thread owns the fields from `status` on. Unless the task is a
+     * review, it also owns the host, which is not open then. */
     int (*task)(struct seating *m);
     pthread_t thread;
     atomic_bool task_done;
@@ -85,7 +86,8 @@ int seating_task_review(struct seating *m);
 int seating_task_lend(struct seating *m);
 /* Closes the host and empties the directory. The data of a member on disk is set aside. */
 int seating_task_clear(struct seating *m);
-/* Writes and loads the member that the leader has admitted in `answer`. */
+/* Writes and loads the member that the leader has admitted in `answer`, unless a restore comes
+ * first. */
 int seating_task_rejoin(struct seating *m);
 /* Does what `founding` asks, and loads the member if that has founded the cell. */
 int seating_task_found(struct seating *m);

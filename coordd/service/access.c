@@ -39,7 +39,8 @@ static bool denies_subtree(struct service *sv, struct client_stream *s, uint64_t
            access_denies(sv, s, seq, op, top, ACL_READ);
 }
 
-/* Returns true if a GetAcl request is denied. Every principal may ask about its own right. */
+/* Returns true if a GetAcl request is denied. A principal that names itself in `who` may learn its
+ * right at any path. */
 static bool denies_acl(struct service *sv, struct client_stream *s, uint64_t seq,
                        const Coord__V1__GetAcl *asked)
 {

@@ -1,6 +1,6 @@
-/* access.h - applies the access lists to requests that do not go through the log: reads, watches,
- * and requests about the cell. They are judged when they are served, by this server's state and
- * the principal of their stream. The state judges writes (command_authorize.c). */
+/* access.h - applies the access lists to reads, watches, and requests about the cell. They are
+ * judged when they are served, by this server's state and the principal of their stream.
+ * The state judges writes (command_authorize.c). */
 #ifndef COORD_SERVICE_ACCESS_H
 #define COORD_SERVICE_ACCESS_H
 
@@ -8,8 +8,8 @@
 #include "coordd/state/acl.h"
 
 /* Returns true if the stream's principal lacks the right `needed` at `path`. It then answers the
- * request with PERMISSION, and audits it as `op`. An invalid path is not denied; the caller refuses
- * it. */
+ * request with PERMISSION, and audits it as `op`. A cell without lists denies nothing. A malformed
+ * path is not denied either; the caller refuses it. */
 bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, const char *op,
                    const char *path, enum acl_right needed);
 /* Returns true, and answers with PERMISSION, if the stream's principal may not make this read. A

@@ -81,7 +81,7 @@ void acl_answer(struct service *sv, struct client_stream *s, uint64_t seq,
         streams_answer_status(sv, s, seq, true, (Coord__V1__Status)e, why);
         return;
     }
-    arena_init(&arena, SIZE_MAX); /* ACL_BYTES_MAX bounds the arena's size */
+    arena_init(&arena, SIZE_MAX); /* ACL_BYTES_MAX limits the lists, and so the arena */
     put_lists(sv->state, s->principal, asked, &arena, &listing);
     put_right(sv->state, who.length > 0 ? asked->who : s->principal, path, &listing);
     answer.revision = state_revision(sv->state);

@@ -4,7 +4,7 @@
 /* What the reports of one epoch say together. */
 struct party {
     bool founded, served, led, was_led;
-    bool has_majority; /* of voters that answer */
+    bool has_majority; /* it has a leader, or most of its voters answer and are not stopped */
     bool claims, votes;
 };
 

@@ -7,7 +7,7 @@
  *
  * Invariants (tests/unit/seats/test_epochs.c; the reasons are in decision 68):
  *   EP1  servers that reach each other never have leaders in two epochs.
- *   EP2  only an operator's epoch that has served ends a cell that has a leader.
+ *   EP2  a later epoch ends a cell that has a leader only if it is an operator's and has served.
  *   EP3  without further faults, one epoch comes to have a leader if any has a majority.
  *   EP4  only data that has served nobody is set aside.
  *   EP5  an unused epoch never serves after it has seen another one serve in its place.
@@ -35,7 +35,7 @@ struct epoch_report {
     uint64_t number;
     uint64_t id; /* random; 0: not known */
     enum epoch_stance stance;
-    enum epoch_copy copy; /* the kind of its directory, until it has had a leader */
+    enum epoch_copy copy; /* whether its directory is a copy; cleared once it has a leader */
     uint32_t voters_count;
     bool is_voter;
     bool founded; /* by empty seats, and not by an operator's restore or recovery */

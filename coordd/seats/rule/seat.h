@@ -5,8 +5,9 @@
  *
  *   EMPTY <-> CLAIMING -> VOTER <- LEARNER <- EMPTY
  *
- * An incarnation that has been a member never reports EMPTY again, and a voter never LEARNER. So
- * what two passes show of the same incarnations was true at one moment between them.
+ * An incarnation that has been a member never reports EMPTY again, and a voter never LEARNER
+ * unless it is demoted. So, apart from a demotion, what two passes show of the same incarnations
+ * was true at one moment between them.
  *
  * Invariants (tests/unit/seats/test_model.c; the reasons are in decisions 43 and 65):
  *   ST1  a cell is founded only while no server has a vote or a state, and by one server.
@@ -15,7 +16,7 @@
  *   ST4  the founder's clock is set, and agrees with those of a majority.
  *   ST5  the founder has the newest backup, and the setting `founding` or an order allows it.
  *   ST6  no member's directory on disk is deleted.
- *   ST7  added seats vote together, when all have the state and the count is odd.
+ *   ST7  added seats get votes only when they have the state and make the count of voters odd.
  *
  * Pure. */
 #ifndef COORD_SEATS_RULE_SEAT_H
@@ -58,7 +59,7 @@ enum seat_phase {
     SEAT_SILENT = 0,   /* no usable answer */
     SEAT_EMPTY = 1,    /* holds nothing */
     SEAT_CLAIMING = 2, /* holds nothing, and may be about to found the cell */
-    SEAT_LEARNER = 3,  /* a member that has never had a vote */
+    SEAT_LEARNER = 3,  /* a member without a vote */
     SEAT_VOTER = 4,
 };
 
