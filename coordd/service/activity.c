@@ -12,8 +12,8 @@
 
 enum {
     HALF_LIFE_MS = 2000,
-    /* The stride doubles after this many samples and halves with each half-life, so the cost of
-     * sampling does not grow with the load. */
+    /* The stride doubles after this many samples, to keep sampling cheap under load. It halves
+     * when the samples fade. */
     STRIDE_SAMPLES = 128,
     STRIDE_MAX = 1 << 12,
 };
@@ -208,7 +208,7 @@ static void note_slow(struct service *sv, const struct batch *b, int64_t total_n
 }
 
 /* All writes of a batch are counted with the latency of its first. Only the oldest write gets its
- * own latency, if it waited for client caches. */
+ * own latency, if it was blocked (blocked.c). */
 void activity_delivered(struct service *sv, const struct batch *b)
 {
     struct activity *a = &sv->activity;

@@ -39,8 +39,8 @@ struct slow_write {
 struct activity {
     uint64_t reads, writes;
     uint64_t watches;             /* the current number */
-    uint64_t throttled, no_space; /* requests that were refused before the log */
-    uint64_t throttled_by_quota;  /* the part of `throttled` that quotas caused */
+    uint64_t throttled, no_space; /* requests that the service refused, not the state */
+    uint64_t throttled_by_quota;  /* how often a quota throttled a request */
     uint64_t errors, denials;     /* answers other than OK; requests that lacked a right */
     uint64_t sessions_expired;
     struct histogram read_waits; /* how long deferred reads waited */
@@ -98,7 +98,7 @@ struct activity_report {
 };
 
 /* Fills *ret with the activity that the principal may see, and keeps the sampling on. The texts are
- * borrowed until the next request. */
+ * borrowed until the activity changes. */
 void activity_describe(struct service *sv, const char *principal, struct activity_report *ret);
 
 #endif

@@ -1,7 +1,7 @@
 /* activity_answer.c - the activity, as clients get it.
  *
- * A caller sees the paths that it may read. As in the listing of sessions, it sees the sessions and
- * writes of other principals only as an admin of the root. */
+ * In a cell with access lists, a caller sees only the paths that it may read. It then sees the
+ * sessions and writes of other principals only as an admin of the root. */
 #include <string.h>
 
 #include "coordd/service/access.h"

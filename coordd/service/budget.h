@@ -77,7 +77,7 @@ static inline void budget_begin_step(struct budget *b, bool ends_round)
 }
 
 /* Ends a step, and returns true if the round should end now: work is unfinished, or one of the
- * round's two turns is spent. So ordinary requests do not find the budget spent. */
+ * round's two turns is spent. The second turn is a reserve for requests that arrive meanwhile. */
 static inline bool budget_end_step(struct budget *b)
 {
     if (b->ends_round)

@@ -36,7 +36,7 @@ static bool batches_may_end_grant(struct service *sv, const struct list *batches
         if (!budget_take(&sv->budget,
                          bytes->length / WORK_BYTES +
                              container_of(at, struct batch, place)->commands_count * WORK_ITEM))
-            return true; /* out of budget: the ForceUnlock is retried later */
+            return true; /* out of budget, so assume the worst */
         batch = coord__v1__batch__unpack(NULL, bytes->length, bytes->data);
         CHECK(batch != NULL); /* this server packed the batch */
         for (size_t i = 0; i < batch->n_commands && !found; i++)
