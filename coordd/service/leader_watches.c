@@ -6,7 +6,7 @@
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
 
-/* Returns the current leader's ballot, or 0 if no leader is known. */
+/* Returns the current leader's ballot, or 0 if this member neither leads nor follows a leader. */
 static uint64_t present_term(const struct service *sv)
 {
     return sv->leading || status_follows(sv) ? status_ballot(sv) : 0;

@@ -12,8 +12,8 @@
 
 enum {
     WHY_BYTES_MAX = 200,
-    /* The most bytes that one block sends to a link before further reads get THROTTLED. This keeps
-     * the stream from overflowing. */
+    /* Once a block has sent this many bytes to a link, its further reads get THROTTLED, so that
+     * their answers do not overflow the stream. */
     LINK_READS_BYTES_MAX = 2 * 1024 * 1024,
 };
 

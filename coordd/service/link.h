@@ -67,7 +67,7 @@ bool link_deliver(struct service *sv, const struct link_block *b);
  * the budget ran out first. */
 bool link_end_block(struct service *sv, struct link_block *b);
 
-/* ---- within a block; `id` has LINK_STREAM ---- */
+/* ---- within a block, or for a direct read; `id` has LINK_STREAM ---- */
 
 void link_open(struct service *sv, uint64_t id, const char *principal);
 /* Answers the Open or Attach with an error, and ends the link. */
@@ -77,7 +77,7 @@ void link_refuse(struct service *sv, uint64_t id, enum err e, const char *why);
 void link_attach(struct service *sv, uint64_t id, uint64_t session, struct slice secret);
 /* Ends the link because its client broke the protocol. */
 void link_fail(struct service *sv, uint64_t id, const char *why);
-/* Validates the write in `q`, and completes *command, which already has its session and principal.
+/* Validates the write in `q`, and fills in *command, which already has its session and principal.
  * Returns false if it refuses the write, and then sends the refusal if this server has the link.
  * `full` says why the state must not grow, or is NULL. */
 bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,

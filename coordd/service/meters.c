@@ -149,8 +149,8 @@ static bool throttle(struct service *sv, struct client_stream *s, uint64_t seq, 
     return true;
 }
 
-/* True if an earlier stream of the session may already have queued this write. It must then not get
- * THROTTLED, which promises that nothing changes. */
+/* True if an earlier stream of the session may already have queued this write. The meters must then
+ * not refuse it, because a refusal promises that nothing changes. */
 static bool may_be_ordered(const struct service *sv, const struct client_stream *s, uint64_t seq)
 {
     const struct lease *l = leases_find(sv, s->session);
@@ -217,8 +217,8 @@ static bool lacks_memory(struct service *sv, struct client_stream *s,
     if (!acquires && s->last_slot <= status_applied(sv) && s->blocked_count == 0 &&
         state_frees_all_answers(sv->state, command))
         return false;
-    /* A resent write with an old number stores nothing. Until it is answered, its client cannot
-     * free the later answers. */
+    /* A resent write with an old number stores nothing. Until it is answered, it holds back
+     * `lowest`, with which its client frees the later answers. */
     if (command->seq <= state_session_last_seq(sv->state, s->session))
         return false;
     if (command_allowed_when_full(command) || lets_go(sv, s, command) ||

@@ -11,9 +11,9 @@
 struct client_stream;
 struct service;
 
-/* For this long after an Attach, a watch that may be resuming is not throttled. It is also exempt
- * from the quota on watches if its session may have had more watches than the stream has now. So
- * watches survive a change of leader, even above a quota that was lowered. */
+/* For this long after an Attach, a watch that may be resuming is exempt from the quota on rate. It
+ * is also exempt from the quota on watches if its session may have had more watches than the stream
+ * has now. So watches survive a change of leader, even above a quota that was lowered. */
 enum { METERS_RESUME_MS = 10000 };
 
 struct meters {

@@ -1,5 +1,5 @@
-/* renewals.c - answers KeepAlives and grants cache leases, while the leader has its own lease. With
- * distrusts_clocks, a KeepAlive needs a quorum round instead, and no cache lease is granted.
+/* renewals.c - answers KeepAlives and waiting cache requests, while the leader has its own lease.
+ * With distrusts_clocks, a KeepAlive needs a quorum round instead, and no cache lease is granted.
  *
  * The leader's lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat
  * if it is due within RENEWAL_WAIT_MS, and otherwise ask for a round. On a session's stream, they
