@@ -101,9 +101,9 @@ int64_t slots_wake_at(const struct service *sv)
     return ns_min(at_ns > sv->now_ns ? at_ns : NEVER_NS, batch_queue_patient_until_ns(&sv->queue));
 }
 
-/* True if no further batch may be proposed now. The work in flight is limited because a follower
- * applies all slots that are chosen together in one step. The leader also proposes no faster than
- * it delivers results. */
+/* True if no further batch may be proposed now. The work in flight is limited because every member
+ * has to apply it within its budget. The leader also proposes no faster than it delivers
+ * results. */
 static bool has_too_much_under_way(const struct service *sv)
 {
     return sv->in_flight_work >= 2 * sv->budget.turn || service_delivers(sv) ||

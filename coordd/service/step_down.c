@@ -42,8 +42,8 @@ static bool refuses(struct service *sv, struct client_stream *s, uint32_t heir)
 }
 
 /* Refuses the StepDown request and returns true if the election would wait for disks. The text
- * begins with "to:", because the library of every release shows only such a reason to its
- * caller. */
+ * begins with "to:", because the library takes UNAVAILABLE with another text for a lost
+ * majority. */
 static bool refuses_for_disks(struct service *sv, struct client_stream *s)
 {
     if (!status_election_would_wait(sv))

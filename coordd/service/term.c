@@ -70,7 +70,7 @@ static bool drop_timers(struct service *sv)
 
 void term_clear(struct service *sv)
 {
-    /* Clients get a changed member list before they are sent to look for the leader. */
+    /* The announcement goes first, so that the clients redirected here know a changed list. */
     if (sweep_is_on(&sv->announcement) || !streams_sweep(sv, &sv->dismissal, streams_redirect))
         return;
     sv->delivery.torn_revision = 0;
