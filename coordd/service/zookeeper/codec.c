@@ -72,7 +72,7 @@ bool zk_decode_handshake(struct slice frame, struct zk_handshake *ret)
 }
 
 /* Returns the arguments that follow the path, as letters for data, ACL, number, TTL and watch.
- * Returns NULL for other opcodes. */
+ * Returns NULL if `opcode` is not an operation with one path. */
 static const char *arguments_of(int32_t opcode)
 {
     switch (opcode) {

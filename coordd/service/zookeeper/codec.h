@@ -57,8 +57,8 @@ int32_t zk_take_int(struct reader *r);
 int64_t zk_take_long(struct reader *r);
 /* Reads a string or buffer. The result's `data` is NULL for the protocol's null. */
 struct slice zk_take_bytes(struct reader *r);
-/* Reads the length of a vector, which is 0 for null. Fails the reader if the input is too short for
- * so many elements. */
+/* Reads the length of a vector, which is 0 for null. Fails the reader if fewer than 4 bytes are
+ * left for each element. */
 uint32_t zk_take_count(struct reader *r);
 struct zk_acl_entry zk_take_acl_entry(struct reader *r);
 
