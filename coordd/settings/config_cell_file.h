@@ -1,7 +1,7 @@
 /* config_cell_file.h - DIR/coordd.conf, which overrides the process's settings for one cell.
  *
- * Among several cells it may not name a setting of the process. A lone cell's file may, but a
- * value that would weaken the security of the process is ignored. */
+ * Among several cells it may not name a setting of the process. A lone cell's file may name most
+ * of those, but a value that would weaken the security of the process is ignored. */
 #ifndef COORD_SETTINGS_CONFIG_CELL_FILE_H
 #define COORD_SETTINGS_CONFIG_CELL_FILE_H
 

@@ -19,8 +19,8 @@ void config_cells_release(struct config_cells *c);
 
 /* Returns a copy of the settings that owns its arguments. */
 struct serve_config *config_cell_copy(const struct serve_config *config);
-/* Reads the arguments of `first` again, with another --dir. Returns NULL and sets `why` if they are
- * wrong. */
+/* Reads the settings of the cell in `dir` as one of several, with the other arguments of `first`.
+ * Returns NULL and sets `why` if an argument or a settings file is wrong. */
 struct serve_config *config_cell_read(const struct serve_config *first, const char *dir, char *why);
 void config_cell_free(struct serve_config *config);
 

@@ -5,8 +5,8 @@
  *
  * A read at the head is served from the state. Writes are ordered as soon as they come, so that
  * they share a batch. A write may be ordered before a small read ahead of it is answered: that read
- * is then served from the state which the write finds (results.c). A write waits for any other kind
- * of request ahead of it. */
+ * is then served before the write is applied (results.c). A write waits for any other unanswered
+ * request ahead of it that is not a write. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -162,7 +162,7 @@ void zk_queue_clear(struct service *sv, struct zk_connection *c)
 /* Whether a connection's queue can advance, or what it waits for. */
 enum halt {
     GOES_ON,
-    HALT_QUIET, /* a request, a result or credit wakes it */
+    HALT_QUIET, /* it rests until zk_connection_wake */
     HALT_WAITS, /* for a shared condition, which zookeeper.c checks again */
     HALT_TURN,  /* the other connections come first */
 };

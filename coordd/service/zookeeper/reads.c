@@ -26,12 +26,12 @@ struct reading {
     uint64_t work_before;
     uint8_t watch;
     char room[ZK_PATH_BYTES];
-    struct slice path; /* the node's path in the cell; empty if no node can have it */
+    struct slice path; /* the node's path in the cell; empty if zk_path_join refused it */
     const struct znode *z;
 };
 
-/* True if the reply may be sent in pieces. That of an overtaken read may not, because it is built
- * while an entry is applied. */
+/* True if the reply may be sent in pieces. One that is prepared while an entry is applied
+ * (results.c) may not. */
 static bool may_be_long(const struct reading *r)
 {
     return r->out == &r->c->out;

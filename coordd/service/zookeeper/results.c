@@ -1,9 +1,10 @@
 /* results.c - sends an entry's events and replies to the connections, in the order of its changes.
  *
  * Events and replies are merged: an event precedes any reply that shows its change, and follows the
- * reply that set its watch. A read that a write has overtaken (queue.c) is served while the entry
- * is applied, just before that write. Its reply leaves, and its watch is set, at that place of the
- * merge. It needs no lease, because a quorum accepted the write after the read had arrived. */
+ * reply that set its watch. If a read that a write has overtaken (queue.c) still waits when the
+ * entry is applied, it is served just before that write. Its reply leaves, and its watch is set, at
+ * that place of the merge. It needs no lease, because a quorum accepted the write after the read
+ * had arrived. */
 #include "coordd/service/status_paxos.h"
 #include "coordd/service/zookeeper/inner.h"
 #include "coordd/state/path.h"

@@ -30,7 +30,7 @@ static uint8_t kinds_asked(const struct zk_op *op)
     return number < sizeof of_watcher ? of_watcher[number] : 0;
 }
 
-/* A watch on a path that no node can have would never fire, and is not kept. */
+/* A watch on a path that zk_path_join refuses would never fire, and is not kept. */
 enum zk_error zk_change_watch(struct service *sv, struct zk_connection *c, const struct zk_op *op,
                               struct buffer *out)
 {

@@ -62,7 +62,7 @@ bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a
     }
     if (*round == 0) {
         *round = deferred_want_round(sv);
-        sv->budget.unfinished = true; /* this step may have begun its round already */
+        sv->budget.unfinished = true;
     }
     if (status_round_answered(sv, *round))
         return status_applied(sv) >= slot;
