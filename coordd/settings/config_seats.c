@@ -110,7 +110,7 @@ enum err config_seats_take(const struct seats_settings *given, bool shared, stru
     c->seating.wait_ms = (uint32_t)given->wait_ms;
     if (given->wait_ms == 0 && !given->no_wait)
         c->seating.wait_ms = LIMIT_SESSION_TTL_MAX_MS;
-    /* A memory cell defaults to a small log, because its files on tmpfs take memory too. */
+    /* A memory cell defaults to a small -wal file, because files on tmpfs take memory too. */
     if (given->memory && c->wal_bytes == 0)
         c->wal_bytes = MIB;
     return ERR_OK;

@@ -64,8 +64,8 @@ struct acl_verdict {
     bool byzantine;                /* the cell is Byzantine; only set if no list covers the path */
 };
 
-/* True if the cell has any access list. Without one, only the command that sets the first is
- * checked. */
+/* True if the cell has any access list. Without one, a right at a path is needed only to set the
+ * first list. */
 bool acl_any(const struct state *s);
 struct acl_verdict acl_judge(const struct state *s, const char *principal, struct slice path);
 bool acl_allows(const struct state *s, const char *principal, struct slice path,
@@ -119,7 +119,7 @@ void acl_put_value(const struct acl *list, struct buffer *value);
 /* Loads an access list from its record; `key` lacks the kind. Returns NULL if the record is
  * invalid. */
 struct record *acl_load(struct state *s, struct slice key, struct slice value);
-/* Checks the invariants of all access lists. Returns the one that is broken, or NULL. */
+/* Checks the sizes and revisions of all access lists. Returns what is wrong, or NULL. */
 const char *acl_check_all(const struct state *s);
 
 #endif

@@ -44,7 +44,7 @@
     ROW(DROP_WITNESS, drop_witness, LEADER)
 
 struct command_traits {
-    /* The leader refuses the command while the cell is below this feature level. */
+    /* The feature level that adds the command. Below it, a client's Write of it is refused. */
     uint32_t level;
     /* Whether Command.session may or must be set. */
     enum { SESSION_OPTIONAL, SESSION_REQUIRED, SESSION_FORBIDDEN } session;
@@ -89,8 +89,7 @@ extern const struct command_kind *const command_kinds[];
 
 bool command_is_known(const Coord__V1__Command *c);
 
-/* Returns the command's functions and traits. The command must have passed state_check_command, or
- * come from the leader. */
+/* Returns the command's functions and traits. Its op must have a line in COMMAND_TABLE. */
 static inline const struct command_kind *command_kind(const Coord__V1__Command *c)
 {
     return command_kinds[c->op_case];

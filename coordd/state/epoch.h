@@ -6,8 +6,8 @@
  * then begins ahead of it too, usually by a leap (epoch_leap).
  *
  * Clients of the earlier epoch may still believe that they hold locks. Unless the wait is turned
- * off, one killed session stands in for all of theirs, and the cell serves no client until it has
- * expired. As an ordinary lease, the wait runs on a monotonic clock and survives restarts and
+ * off, one killed session stands in for all of theirs, and clients cannot use the state until it
+ * has expired. As an ordinary lease, the wait runs on a monotonic clock and survives restarts and
  * leader changes. */
 #ifndef COORD_STATE_EPOCH_H
 #define COORD_STATE_EPOCH_H
@@ -15,8 +15,8 @@
 #include "coordd/state/state.h"
 #include "libcoord/base/epoch.h"
 
-/* The highest epoch, reached in the year 2242. Counters stay below 2^53, so JSON readers keep them
- * exact. */
+/* The highest epoch, reached in the year 2242. Its counters start below 2^53, up to which JSON
+ * readers keep integers exact. */
 #define EPOCH_MAX ((UINT64_C(1) << (53 - EPOCH_COUNTER_BITS)) - 1)
 
 /* A leap leaves room for at least 2^40 lost numbers. */

@@ -36,7 +36,7 @@ enum quota_scope { QUOTA_PATH, QUOTA_WHO };
 enum {
     QUOTA_KINDS = QUOTA_LISTS + 1,
     QUOTA_FIRST_KINDS = QUOTA_RATE + 1, /* the kinds of feature level 3 */
-    QUOTA_SHARES_LEVEL = 4,             /* the level that adds the other kinds, and shares */
+    QUOTA_SHARES_LEVEL = 4,             /* adds the other kinds, and quota_judge.c's shares */
     QUOTA_SCOPES = QUOTA_WHO + 1,
     QUOTAS_MAX = 2048, /* quotas of each scope, so that all fit into one answer; more get QUOTA */
 };
