@@ -19,8 +19,8 @@ static void path_of(const char *gate, uint32_t number, uint32_t limit, char out[
     (void)snprintf(out, PATH_BYTES, PERMIT_PATH_FORMAT, gate[1] != '\0' ? gate : "", number, limit);
 }
 
-/* Returns the prefix that the paths of all the gate's permits share. Such paths are adjacent in the
- * tree's order. */
+/* Returns the prefix that the paths of all the gate's permits share. The paths with this prefix are
+ * adjacent in the tree's order. */
 static struct slice stem_of(const char *gate, char out[PATH_BYTES])
 {
     (void)snprintf(out, PATH_BYTES, "%s/" PERMIT_PREFIX, gate[1] != '\0' ? gate : "");
@@ -165,8 +165,8 @@ enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c, const s
     enum err e = choose(step, &v, c->path, path);
     if (e != ERR_OK || node == NULL || node->lock == NULL)
         return e;
-    /* A client of 0.3.0 holds the gate only for a moment, so a try must not get LOCK_HELD for that
-     * reason. */
+    /* A permit is free, so a client of 0.3.0 that holds the gate to choose one will soon release
+     * it. A try must not get LOCK_HELD for that reason. */
     const struct list *holder = list_first(&node->lock->holders);
     if (!c->wait && holder != NULL && !container_of(holder, struct claim, place)->stops)
         return step_refuse(step, ERR_UNSUPPORTED, "permits: an older client holds the queue");

@@ -1,7 +1,7 @@
 /* timeline.h - the times of the latest revisions, one mark for each batch that took any.
  *
  * The timeline exists only in memory. It is in no record and no hash, so no command may depend on
- * it. A zeroed struct is empty. */
+ * it. A zeroed struct is empty. A Byzantine state adds no marks. */
 #ifndef COORD_STATE_TIMELINE_H
 #define COORD_STATE_TIMELINE_H
 

@@ -19,8 +19,8 @@ static const struct lock *lock_at(const struct state *s, const char *path)
     return node == NULL ? NULL : node->lock;
 }
 
-/* Estimates the records that change when the lock passes on. Shared waiters are all granted
- * together when the last holder leaves. */
+/* Estimates the records that change when the lock passes on. All shared waiters count, because
+ * they may be granted together. */
 static uint64_t of_passing_on(const struct lock *lock)
 {
     if (lock == NULL || lock->holders_count > 1)

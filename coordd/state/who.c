@@ -44,8 +44,7 @@ uint32_t who_rank(struct slice pattern, struct slice principal)
     return matches ? RANK_PREFIX + (uint32_t)prefix.length : 0;
 }
 
-/* True if the principal is `kind` followed by digits. The digits matter, because a user's
- * certificate may have the URI member://x. */
+/* True if the principal is `kind` followed by digits. */
 static bool is_numbered(struct slice principal, const char *kind)
 {
     struct slice prefix = slice_of_string(kind);

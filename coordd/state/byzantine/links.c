@@ -83,7 +83,7 @@ static void changed(struct state *s, struct record *r)
 void state_set_key_set(struct state *s, struct slice key_set)
 {
     CHECK(key_set.length > 0 && key_set.length <= KEY_SET_BYTES_MAX);
-    if (!is_byzantine(s)) { /* room for the answers that a Paxos cell keeps as late (session.h) */
+    if (!is_byzantine(s)) { /* room for what a Paxos cell keeps as late answers (state/session.h) */
         s->limits.session_window *= 2;
         ledger_touch(&s->ledger, &s->record);
     }

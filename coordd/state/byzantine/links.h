@@ -3,7 +3,7 @@
  *
  * Servers that loaded such a state at different times must give equal answers, so the answers may
  * depend only on its records. It therefore has a longer window of answers instead of late ones
- * (session.h), has no timeline, and stores the flags of past events.
+ * (state/session.h), has no timeline, and stores the flags of past events.
  *
  * The functions that change the state are called between two state_apply.
  *

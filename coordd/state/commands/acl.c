@@ -1,4 +1,4 @@
-/* acl.c - sets and removes access lists. See acl.h. */
+/* acl.c - sets and removes access lists. See coordd/state/acl.h. */
 #include "coordd/state/commands/family.h"
 #include "coordd/state/path.h"
 

@@ -1,7 +1,6 @@
 /* family.h - what a file of this folder needs to define its commands.
  *
- * Each file holds one family of commands with all that belongs to them, and ends with one COMMAND
- * for each. */
+ * Each file holds one family of commands, and ends with one COMMAND for each. */
 #ifndef COORD_STATE_COMMANDS_FAMILY_H
 #define COORD_STATE_COMMANDS_FAMILY_H
 
@@ -59,8 +58,8 @@ static inline enum err no(const struct checking *k, enum err e, const char *why)
     return e;
 }
 
-/* True if the message has a field that this version does not know. Such a command is refused,
- * because it asks for something that would be silently ignored. */
+/* True if the message has a field that this version does not know. Checks use this to refuse a
+ * request that would otherwise be silently ignored. */
 static inline bool has_unknown(const ProtobufCMessage *m)
 {
     return m->n_unknown_fields > 0;
@@ -107,7 +106,7 @@ static inline void touch(const struct touching *t, struct slice path, bool now)
 }
 
 /* Adds a node that may be created, and the ancestors that this changes, to the write set
- * (node.c). */
+ * (commands/node.c). */
 void touch_made(const struct touching *t, struct slice path, bool parents, bool now);
 void touch_removed(const struct touching *t, struct slice path);
 void touch_lock(const struct touching *t, struct slice path, bool clears);
@@ -130,7 +129,8 @@ struct weighing {
 
 /* Estimates how many more records change when one holder leaves the lock of `path`. */
 uint64_t weight_of_leaving(const struct state *s, const char *path);
-/* Returns the extra weight of the ancestors of `path` that may have to be created (node.c). */
+/* Returns the extra weight of the ancestors of `path` that may have to be created
+ * (commands/node.c). */
 uint64_t weight_of_parents(const char *path);
 /* Estimates how many records change when the session ends. */
 uint64_t weight_of_session(const struct state *s, uint64_t id);

@@ -1,4 +1,4 @@
-/* keep.c - keeps, renews, releases and expires kept locks; see keep.h. */
+/* keep.c - keeps, renews, releases and expires kept locks; see coordd/state/keep.h. */
 #include "coordd/state/commands/family.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
@@ -66,7 +66,7 @@ static void detach(struct step *step, struct claim *claim)
     session->opened_ms = s->time_ms;
     session->highest = claim->seq;
     lock_move(s, claim, session);
-    if (claim->mode == COORD__V1__LOCK_MODE__LOCK_SHARED) { /* invariant KP2 of keep.h */
+    if (claim->mode == COORD__V1__LOCK_MODE__LOCK_SHARED) { /* invariant KP2 of state/keep.h */
         claim->generation = step_revision(step);
         claim->lock->vacated = true;
         command_settle_lock(step, claim->lock, false);

@@ -1,4 +1,4 @@
-/* quota.c - sets and removes quotas. See quota.h. */
+/* quota.c - sets and removes quotas. See coordd/state/quota.h. */
 #include <string.h>
 
 #include "coordd/state/commands/family.h"
