@@ -5,14 +5,15 @@
 
 #include "coordd/storage/store.h"
 
-/* Returns STORE_DENIED, with the reason in `why`, if this process may not read and write the
- * directory or a file that it needs. Missing files are no error. */
+/* Returns STORE_DENIED, with the reason in `why`, if ownership or modes keep this process from
+ * reading and writing the directory, the databases, or the lock or positions file. Missing files
+ * are no error. */
 MUST_USE enum store_result access_check(const char *directory, char *why, size_t why_bytes);
 
 /* Removes all permissions of group and others from the databases, including damaged copies, and
- * from the lock, reserve and positions files. The directory gets the same change unless it holds a
- * file that this function does not know, which other users may need. Returns false, with `why`, if
- * a file could not be changed. */
+ * from the lock, reserve and positions files. It tries the same on the directory unless that holds
+ * an unknown file, which other users may need. Returns false, with `why`, if it could not list the
+ * directory or change a file. */
 MUST_USE bool access_restrict(const char *directory, char *why, size_t why_bytes);
 
 #endif

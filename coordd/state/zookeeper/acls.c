@@ -68,8 +68,8 @@ bool zk_is_sasl(struct slice scheme)
     return is(scheme, "sasl");
 }
 
-/* True if the id is a valid SASL principal. An id with a realm must have the form
- * NAME[/HOST]@REALM. */
+/* True if the id is accepted as a SASL principal. An id with an @ must have the form
+ * NAME[/HOST]@REALM, in which any part may be empty. */
 static bool is_principal(struct slice id)
 {
     size_t at = length_before(id, '@'), slash = length_before(id, '/');

@@ -198,7 +198,7 @@ static enum err command_import(struct step *step, const Coord__V1__ZooKeeperImpo
     if (tree == ZK_TREE_NONE)
         return step_refuse(step, ERR_NO_NODE, "root: is not a ZooKeeper tree");
     if (tree == ZK_TREE_SERVES && c->done && c->n_nodes == 0)
-        return ERR_OK; /* a repeated request */
+        return ERR_OK; /* so that `done` can be repeated */
     if (tree == ZK_TREE_SERVES)
         return step_refuse(step, ERR_INVALID, "root: the tree serves clients already");
     undo_open(s);

@@ -23,7 +23,7 @@ struct zk_trees {
     struct avl reapable;   /* containers and TTL nodes (struct znode), by serial */
     uint64_t last_serial;
     struct state_event_acls removed; /* the ACLs of the node that was removed last */
-    struct zk_result *last_result;   /* the last result of the current batch */
+    struct zk_result *last_result;   /* the batch's last result; stale while it has none */
 };
 
 enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER = 8 };
@@ -31,7 +31,7 @@ enum { ZNODE_ROOT = 1, ZNODE_IMPORTING = 2, ZNODE_NULL_DATA = 4, ZNODE_CONTAINER
 /* The value of a ZNODE record. */
 struct znode_fields {
     int32_t version, aversion;
-    uint32_t creations; /* children ever created; the next sequential suffix */
+    uint32_t creations; /* counts created children; ZooKeeper's next sequential suffix */
     uint8_t flags;
     uint64_t mtime_ms;
     uint64_t ttl_ms;    /* 0: none */

@@ -357,8 +357,8 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
     for (size_t i = 0; i < c->n_parts; i++)
         paths += zk_path_weight(slice_of_string(c->root), slice_of_string(c->parts[i]->path));
     uint64_t records = paths > PATH_WEIGHT_FREE ? paths / PATH_WEIGHT_PER_RECORD : 0;
-    /* Each identity is compared with each entry of an ACL. In a multi, JUDGED_BYTES_MAX also bounds
-     * that work. */
+    /* Each identity may be compared with each entry of an ACL. In a multi, JUDGED_BYTES_MAX also
+     * bounds that work. */
     if (c->n_parts > 1)
         return records + (1 + c->n_identities / 4) * c->n_parts;
     return records + (c->n_identities > IDENTITIES_FREE ? c->n_identities : 0);

@@ -37,7 +37,8 @@ static uint64_t weight_of(const struct node *node)
     return zk_path_weight(slice_of(NULL, 0), node_path(node, room));
 }
 
-/* Updates the tree's counts when a node without children enters (`by` is 1) or leaves (-1). */
+/* Updates the counts when the node's znode enters (`by` is 1) or leaves (-1). No child of the node
+ * may have a znode. */
 static void count(struct state *s, struct node *node, int by)
 {
     s->zookeeper.nodes_count += (uint64_t)by;

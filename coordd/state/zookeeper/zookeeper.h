@@ -28,8 +28,8 @@ enum zk_error {
 };
 
 enum {
-    /* The limit on the weight of a session's ephemeral nodes, which are all deleted in one step. A
-     * create beyond it gets SYSTEMERROR. */
+    /* The limit on the weight of a ZooKeeper session's ephemeral nodes, which its end deletes in
+     * one step. A create beyond it gets SYSTEMERROR. */
     ZK_EPHEMERALS_WEIGHT_MAX = 4 * 1024 * 1024,
     ZK_ACL_ENTRIES_MAX = 256, /* entries of one node's ACL; more get INVALIDACL */
     /* The total size of an ACL's schemes and ids; more get INVALIDACL. */
@@ -126,8 +126,8 @@ uint64_t zk_names_bytes_of(const struct znode *z);
 const struct znode *zk_child_above(const struct znode *z, struct slice name);
 /* Returns the child after `previous`, or the first if that is NULL. Returns NULL at the end. */
 const struct znode *zk_next_child(const struct znode *z, const struct znode *previous);
-/* Returns the session's ephemeral node after `previous`, or the first if that is NULL. Returns NULL
- * at the end. */
+/* Returns a ZooKeeper session's ephemeral node after `previous`, or the first if that is NULL.
+ * Returns NULL at the end. */
 const struct znode *zk_next_ephemeral(const struct state *s, uint64_t session,
                                       const struct znode *previous);
 /* Returns the next container or TTL node, or NULL at the end. Advances *cursor, which starts at
