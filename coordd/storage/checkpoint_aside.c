@@ -73,8 +73,8 @@ enum store_result aside_await(const char *directory, char *why, size_t why_bytes
     return directory_sync(directory, why, why_bytes);
 }
 
-/* Removes the file AWAITED. If that fails, the next damaged state.db is deleted instead of kept,
- * which is tolerable because the other members have the state. */
+/* Removes the file AWAITED. If that fails, a damaged state.db may be deleted instead of kept, which
+ * is tolerable because the other members have the state. */
 void aside_awaits_no_more(const struct checkpoint *c)
 {
     char path[STORE_PATH_BYTES + sizeof ".awaited"];

@@ -6,7 +6,7 @@
  * - an exceeded quota (EDQUOT). That is a full disk, and not a failed one;
  * - a file that cannot be opened for lack of a descriptor, or created for lack of space.
  *
- * Both databases are opened through it. It also wraps the tests' own VFSs. */
+ * database_vfs selects it for log.db and state.db. It also wraps the tests' own VFSs. */
 #ifndef COORD_STORAGE_DISK_VFS_H
 #define COORD_STORAGE_DISK_VFS_H
 
@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 /* Returns the name of a VFS that wraps the VFS `under`, where NULL means SQLite's default. The name
- * stays valid for ever. Returns NULL, which selects the default VFS, if the registration fails. Any
- * thread may call it. */
+ * stays valid for ever. On failure it returns NULL, which selects the default VFS. Any thread may
+ * call it. */
 const char *disk_vfs(const char *under);
 
 /* Returns the errno of this thread's last failed open, read, write, truncate, sync or size query

@@ -1,8 +1,8 @@
 /* memory_mark.h - the empty file that marks the directory of a memory cell's member.
  *
  * The mark is created before the member's databases, and deleted after them. So it tells the two
- * kinds of directory apart before anything is opened, and the data of a cell on disk is never
- * deleted. */
+ * kinds of directory apart before anything is opened. Its purpose is to keep a memory cell from
+ * deleting the data of a cell on disk. */
 #ifndef COORD_STORAGE_MEMORY_MARK_H
 #define COORD_STORAGE_MEMORY_MARK_H
 

@@ -31,8 +31,8 @@ MUST_USE enum store_result positions_file_open(struct positions_file *f, const c
                                                bool *ret_copied, char *why, size_t why_bytes);
 /* These three return 0 or an errno. */
 int positions_file_write(const struct positions_file *f, struct slice table);
-/* Records whether a server is running, as positions_file_write also does. A copied file stays
- * unchanged until positions_file_write has written it. */
+/* Sets or clears the running mark, which positions_file_write always sets. A copied or damaged file
+ * stays unchanged. */
 int positions_file_mark(const struct positions_file *f, bool running);
 int positions_file_sync(const struct positions_file *f);
 void positions_file_close(struct positions_file *f);

@@ -11,7 +11,7 @@
 
 enum { PIECE_BYTES = 64 * 1024 };
 
-/* Checks the header fields whose damage would make SQLite fail, or misread the file. */
+/* Checks header fields whose damage would make SQLite fail, or misread the file. */
 static bool header_is_sound(const uint8_t *header)
 {
     static const uint8_t fixed[] = {0, 64, 32, 32};
@@ -24,7 +24,7 @@ static bool header_is_sound(const uint8_t *header)
            header_number(header + HEADER_ENCODING) == 1;
 }
 
-/* Checks the first page without SQLite, so that another program's database is never modified. */
+/* Checks the header before SQLite opens the file, to keep another program's database intact. */
 static enum store_result check_header(struct database *d, sqlite3_file *file, const char *path)
 {
     uint8_t header[HEADER_BYTES];

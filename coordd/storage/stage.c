@@ -175,7 +175,7 @@ enum store_result stage_set_aside(const char *directory, char *why, size_t why_b
     return r;
 }
 
-/* After a failure the replacement stays pending, and store_open reports the cause. */
+/* A failure is ignored, because store_open retries a pending replacement and reports the cause. */
 void stage_resume(const char *directory)
 {
     int lock = -1;

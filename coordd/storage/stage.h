@@ -1,5 +1,5 @@
-/* stage.h - replaces a member's files at once, for a restore or a forced recovery. Here, a member's
- * files are its databases and `positions` (member_files in stage.c).
+/* stage.h - replaces a member's files at once, as in a restore or a forced recovery. Here, a
+ * member's files are those in member_files (stage.c): mainly its databases and `positions`.
  *
  * The new files are built in a subdirectory, because the data directory may be a mount point. One
  * rename commits them. After a crash before that rename the old files stay in use; after a later
@@ -12,7 +12,7 @@
 /* Replaced files are kept in a subdirectory with this name and the first free number. */
 #define STAGE_KEPT "before-recovery."
 
-/* Creates a complete member directory at `path`, and closes it. */
+/* Creates the directory `path` with the new files, and leaves none of them open. */
 typedef enum store_result stage_fill(void *context, const char *path, char *why, size_t why_bytes);
 
 /* STORE_EXISTS if the directory holds files of a member. Changes nothing. */
