@@ -68,8 +68,8 @@ struct call {
     bool is_async;
     coord_done_callback *done;
     void *context;
-    /* Set for releases, closes and the library's own calls. The limit of calls and
-     * coord_session_interrupt then do not apply, and `done` may be NULL. */
+    /* The limit of calls and coord_session_interrupt do not apply, and `done` may be NULL.
+     * Releases and closes set it, for example. */
     bool essential;
     /* The call is refused once the session's keeper has stopped, even after a resume. */
     bool obeys_stop;
@@ -101,7 +101,8 @@ struct call {
     bool is_listed;        /* `place` is in group->chains */
     struct list place;
 
-    /* The fields below describe the current wait. While it lasts, the group's mutex guards them. */
+    /* The fields from here to `detail` describe the current wait. While it lasts, the group's mutex
+     * guards them. */
     struct list link; /* in the group's waiters or conditions, then in results or to_wake */
     enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
     call_take *take;
@@ -116,7 +117,7 @@ struct call {
     /* call_new does not clear the fields from here on, because they are a third of the struct. */
     char detail[DETAIL_BYTES];
     sem_t woken;
-    struct channel *borrowed;       /* for the current wait of a blocking call, or NULL */
+    struct channel *borrowed;       /* for the current wait, or NULL; unset if is_async */
     const struct call_returns *ret; /* of a blocking call, or NULL; unset if is_async */
 };
 _Static_assert(sizeof(struct call) <= 1024, "glibc's cache per thread holds no larger blocks");
@@ -129,8 +130,8 @@ struct call *call_new(coord_done_callback *done, void *context);
  * function's result. */
 coord_error call_run(struct call *c, coord_error e);
 
-/* Checks the common arguments, and begins a call of the session. The first step of every call
- * starts with one of the call_begin functions. */
+/* Checks the common arguments, and begins a call of the session. A call needs one of the
+ * call_begin functions before it can wait. */
 coord_error call_begin(struct call *c, struct coord_session *session, int64_t deadline_ms);
 coord_error call_begin_client(struct call *c, struct coord_client *client, int64_t deadline_ms);
 /* Begins a call as call_begin does, and validates `path` and stores it in c->path. */
@@ -179,7 +180,7 @@ coord_error call_close(struct call *c);
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
 /* Returns the cause (cause.h) of a server's refusal, or 0. */
 unsigned answer_cause(const Coord__V1__Answer *a);
-/* Returns whether the session has lacked its server at some time after `since_ns`. */
+/* Returns client_session_had_outage for the session, as of now. It takes session.mutex. */
 bool session_had_outage(struct coord_session *s, int64_t since_ns);
 /* Returns COORD_ERR_INTERNAL, with the detail that a successful answer lacks its data. */
 coord_error call_odd_answer(void);
@@ -189,7 +190,7 @@ coord_error call_odd_answer(void);
 /* Waits until `condition` returns an outcome, or fails with COORD_ERR_TIMEOUT or
  * COORD_ERR_CANCELLED. */
 coord_error call_until(struct call *c, call_condition *condition);
-/* Waits until the session is SAFE. It succeeds only if that holds when the next step begins. */
+/* Waits until the session is SAFE. The last check is made just before the next step. */
 coord_error call_until_safe(struct call *c);
 
 /* This step moves a call that runs in the callback queue to the back of that queue, even if the
@@ -205,7 +206,7 @@ coord_error call_refusal(const struct call *c);
 void call_wait_begin(struct call *c);
 coord_error call_wait_unlock(struct call *c);
 /* Ends the call's wait with the outcome `e` and c->detail. Afterwards the call must not be
- * touched. */
+ * touched, unless it is group->starting. */
 void call_wait_end(struct call *c, coord_error e);
 /* Cancels the call's current wait, if it has one. */
 void call_give_up(struct call *c);

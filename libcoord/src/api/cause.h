@@ -14,11 +14,11 @@ enum {
     CAUSE_EPOCH_WAITS = 1 << 2,
     CAUSE_OUTDATED = 1 << 3,
     CAUSE_CONNECTIONS = 1 << 8, /* a quota or another limit on connections */
-    /* Why a server refused a request. */
+    /* Why the cell did not carry out a request. */
     CAUSE_UNKNOWN_REQUEST = 1 << 4,
     CAUSE_UNKNOWN_FIELD = 1 << 5,
     CAUSE_NO_PARENT = 1 << 6,
-    CAUSE_SUCCESSOR = 1 << 7, /* the member that a step-down names is unavailable */
+    CAUSE_SUCCESSOR = 1 << 7, /* a step-down is UNAVAILABLE, with a text that begins "to:" */
 };
 
 /* Returns the causes that go with this thread's coord_error_detail, or 0. It is not exported. */

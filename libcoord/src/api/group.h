@@ -31,8 +31,8 @@ void calls_init(struct call_group *g, struct coord_client *client, struct coord_
 /* Prefetches the call into the CPU cache. With a thousand calls in flight, it has probably been
  * evicted when its answer arrives. */
 void call_prefetch(const struct call *c);
-/* Wakes the threads of these blocking calls, and empties the list. Hold no lock, because their next
- * call will need it. */
+/* Wakes the threads of these blocking calls, and empties the list. Call it without the group's
+ * mutex, which those threads will soon need. */
 void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
 void calls_resume(struct list *results);
@@ -43,11 +43,11 @@ coord_error call_submit(struct call *c, struct client_event *event);
  * mutex. */
 void call_answered(struct call *c, const struct client_effect *effect);
 /* Ends the waits whose condition has an outcome, and queues the asynchronous results. Call it after
- * each step of the session. Returns the earliest deadline of the calls that still wait for a
+ * the session's pending steps. Returns the earliest deadline of the calls that still wait for a
  * condition, or NEVER_NS. */
 int64_t calls_stepped(struct call_group *g);
 void calls_cancel(struct call_group *g);
-/* Cancels the group's calls, and refuses all later ones. */
+/* Cancels the group's calls. From then on, call_refusal returns an error. */
 void calls_close(struct call_group *g);
 
 #endif

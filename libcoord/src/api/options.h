@@ -8,8 +8,8 @@
 #include <coord/coord.h>
 
 /* Copies the fields that `given` has into `defaults`, and returns `defaults`. `given` may be NULL.
- * If no version up to this one can have its size, only that size is copied, for the caller to
- * refuse. */
+ * If its size is misaligned, too small for the size field or larger than today's, only that size is
+ * copied, for the caller to refuse. */
 const void *options_complete(void *defaults, const void *given);
 
 /* Yields `given`, completed with defaults, in a struct that lives until the end of the enclosing

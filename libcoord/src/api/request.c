@@ -58,8 +58,8 @@ bool session_had_outage(struct coord_session *s, int64_t since_ns)
 }
 
 /* Records why the session's call got no answer. A wait for a lock continues across a change of
- * leader, so only an outage at its end counts. Any other call is answered within STALLED_MS, unless
- * the cell's disks or the network hold it up. */
+ * leader, so only an outage at its end counts. For any other call, a wait of more than STALLED_MS
+ * counts as an outage too. */
 static void note_unanswered(struct coord_session *s, const struct call *c)
 {
     enum { STALLED_MS = 3000 }; /* other clients' caches can delay a write by about 2 s */
@@ -131,8 +131,8 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 
-/* Returns whether the answer says that the session was killed. The pure session learns that only
- * from the answer to its next KeepAlive. The cell's texts begin with their subject, and never
+/* Returns whether the answer says that the session was killed. The pure session does not learn
+ * that from this answer. Released servers send the prefix that is matched here, so it must not
  * change. */
 static bool says_killed(const struct client_effect *e)
 {

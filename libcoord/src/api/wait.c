@@ -1,5 +1,5 @@
 /* wait.c - the waits of calls. A blocking call sleeps on its semaphore, without a timeout: the
- * work that it waits for ends at the deadline. An asynchronous call goes to the callback queue. */
+ * work that it waits for has its own timer. An asynchronous call goes to the callback queue. */
 #include <errno.h>
 #include <stdio.h>
 
