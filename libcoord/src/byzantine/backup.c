@@ -164,8 +164,8 @@ static const char *error_of_header(const struct download *d)
     return h->slot < d->request.min_slot ? "the backup lacks acknowledged writes" : NULL;
 }
 
-/* Checks a piece of the file, and overwrites the source's description of the file with values from
- * the survey and from the file itself. Returns NULL, or why the source has failed. */
+/* Checks a piece of the file. A piece with data gets its cell and epoch from the survey, and its
+ * revision, time and record count from the file. Returns NULL, or why the source has failed. */
 static const char *check_piece(struct download *d, Coord__V1__BackupPiece *p)
 {
     struct download_check *k = d->check;

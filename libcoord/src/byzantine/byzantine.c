@@ -65,8 +65,8 @@ static void find_consensus(struct consensus *k, const struct coord_client *clien
     }
 }
 
-/* Returns a copy of a member's status in which its claims about the cell and about other members
- * are dropped, or replaced by what is known from all answers. */
+/* Returns a copy of a member's status for survey_note, which trusts it. So the member's claims
+ * about the cell's identity, leader, member list, level and size are replaced. */
 static status own_word(const status *said, uint32_t id, struct consensus *k,
                        const struct agreed_status *t)
 {
@@ -137,7 +137,7 @@ static void add_verdicts(coord_status *s, const struct agreed_status *t)
                     absences[absence].text);
         m->ready = false;
         m->unfit = "it takes no part";
-        s->cut_off_count += !m->lied; /* a liar is not counted on anyway */
+        s->cut_off_count += !m->lied;
     }
 }
 
@@ -234,7 +234,7 @@ static coord_error surveyed(struct call *c, coord_error e)
 }
 
 /* Gets the status of a Byzantine cell. Most facts about the cell need three answers, whereas a
- * member's own row rests on its answer alone. */
+ * member's own figures rest on its answer alone. */
 static coord_error byzantine_status(struct call *c, int64_t wait_ms)
 {
     survey_begin(c, wait_ms);

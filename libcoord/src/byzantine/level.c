@@ -22,8 +22,8 @@ static coord_error give_up(const struct call *c, coord_error e)
                                                "`coordctl level` shows each one's level");
 }
 
-/* Judges the answers to the request. One upgraded member is enough to hold the level, so a refusal
- * by older programs is final only if no member has accepted the request. */
+/* Judges the answers to the request. One upgraded member is enough to hold the level, so the
+ * refusal of a hold by older programs is final only if no member has accepted it. */
 static coord_error requested(struct call *c, coord_error e)
 {
     const struct survey *survey = c->state;

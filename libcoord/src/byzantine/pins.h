@@ -1,4 +1,4 @@
-/* pins.h - pins.pem: the keys that a client accepts for each member, whatever the CA has signed.
+/* pins.h - pins.pem limits the keys that a client accepts for each member, on top of the CA check.
  *
  * The file is one members.pem, or several in a row while a machine is replaced. Callers are inside
  * libssl_enter. */

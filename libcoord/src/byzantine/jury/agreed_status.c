@@ -23,7 +23,7 @@ uint32_t agreed_status_count(const struct agreed_status *t)
     return count;
 }
 
-/* Whether `other` backs what `one` says about a member. */
+/* Returns whether `other` counts as one of the three statuses that a finding needs. */
 typedef bool backing(const status *one, const status *other, uint32_t member);
 
 static bool is_backed(const struct agreed_status *t, const status *one, backing *backs,
