@@ -6,8 +6,8 @@
  * by itself, a parent in the command's session no longer keeps another session in the job.
  *
  * The guardian of a nested `coordctl lock` is only continued and waited for: it ends its own job
- * once its coordctl is dead. So does the init of a contained command, which has the guardian's
- * name. A witness is spared, because it has to report its holder's death. */
+ * once its coordctl is dead. The init of a contained command has the guardian's name, so it counts
+ * as a nested guardian. A witness is spared, because it has to report its holder's death. */
 #ifndef LIBCOORD_GUARD_DESCENDANTS_H
 #define LIBCOORD_GUARD_DESCENDANTS_H
 
@@ -22,7 +22,7 @@ struct job {
     struct pid_set hung_up;  /* like `pinned`, but the job's owner may release them */
     struct pid_set daemons;  /* the daemons' sessions, maintained by the job's owner */
     bool is_closed;
-    bool has_exited; /* the command has exited by itself */
+    bool has_exited; /* the command has exited by itself; unreliable in a closed job */
 };
 void job_release(struct job *job);
 /* Adds the sessions of the last search to `pins`, before a signal that may end their parents. */
@@ -49,8 +49,8 @@ pid_t descendants_signal(const struct descendants *d, int number, pid_t skipped)
  * joined an unrelated group. */
 bool descendant_owns_group(const struct process *p);
 
-/* Kills what is left of the session that a dead guardian led, if it led one. Returns true if it is
- * certain that nothing of it was alive. The caller need not be a subreaper. */
+/* Kills what is left of the session that a dead guardian led, if it led one. Returns true if a
+ * search of /proc without gaps found nothing of it alive. The caller need not be a subreaper. */
 bool descendants_kill_session(pid_t guardian);
 
 #endif

@@ -384,9 +384,8 @@ bool jury_next(struct jury *j, int64_t now_ns, struct jury_result *ret)
 
 /* ---- stalls ---- */
 
-/* Returns whether the link lost a member some time before it began to wait. That member has
- * probably restarted, and would serve a new link. Requests that are sent again on a new link get
- * the full timeout. */
+/* Returns whether the link lost a member at least JURY_STALL_MS before the present wait began. That
+ * member has probably restarted, and would serve a new link. */
 static bool is_worn(const struct jury_link *l)
 {
     return l->broken_since_ns <= l->waits_since_ns - ms_to_ns(JURY_STALL_MS);

@@ -1,5 +1,5 @@
 /* jury.h - turns the streams to the five servers of a Byzantine cell into one link, which the
- * session core (session.h) takes for one server. README.md has the rules.
+ * session core (session/session.h) takes for one server. README.md has the rules.
  *
  * The core gets a reply only if four members have sent it in the same bytes. Two of any four are
  * honest.
