@@ -1,8 +1,8 @@
-/* interrupt.h - tells the guardian of Ctrl-C, which a terminal sends only to the command's group.
+/* interrupt.h - tells the guardian of Ctrl-C, which a terminal sends only to its foreground group.
  *
- * A child process sleeps in that group with all signals blocked. /proc shows its pending SIGINT
- * even if it gets no CPU time, so the guardian never waits for it. It also wakes the guardian,
- * which must list the job before a trap of the command starts a daemon. */
+ * A child process sleeps in the command's group with all signals blocked. /proc shows its pending
+ * SIGINT even if it gets no CPU time, so the guardian never waits for it. It also wakes the
+ * guardian, which must list the job before a trap of the command starts a daemon. */
 #ifndef LIBCOORD_GUARD_INTERRUPT_H
 #define LIBCOORD_GUARD_INTERRUPT_H
 

@@ -33,7 +33,7 @@ void signals_reset_at_spawn(posix_spawnattr_t *attributes, const sigset_t *ignor
 
 /* A guardian or witness acts on its arguments, so it checks them with these functions. */
 int descriptor_of(const char *text); /* -1 if it is no number */
-bool is_set_id(void);                /* started set-ID, or the real and effective IDs differ */
+bool is_set_id(void);                /* AT_SECURE is set, or the real and effective IDs differ */
 /* Returns whether `fd` is above 2 and is a pipe that this user owns. It is always false in a set-ID
  * program. */
 bool is_own_pipe(int fd);

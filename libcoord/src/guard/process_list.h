@@ -53,8 +53,8 @@ void process_list_add_either(struct process_list *list, pid_t (*id_of)(pid_t), p
 /* Adds our descendants to an empty list, parents first. Only for a process that has children. */
 void process_list_add_descendants(struct process_list *list);
 
-/* Returns the process's start time in clock ticks since boot, or 0 if /proc hides it. This call can
- * block. */
+/* Returns the process's start time in clock ticks since boot, or 0 if it cannot be read. This call
+ * can block. */
 uint64_t process_list_start_ticks(const struct process *p);
 
 #endif

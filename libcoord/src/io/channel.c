@@ -2,8 +2,8 @@
  *
  * One mutex guards a channel and its streams. An application thread writes to the socket itself,
  * which saves a wake-up. It may also borrow the socket to read an answer. Only the polling thread
- * connects and closes. on_message and on_end only queue their results, so no channel or stream is
- * flushed or freed inside nghttp2.
+ * connects and closes a channel. on_message and on_end only queue their results, so no channel or
+ * stream is flushed or freed inside nghttp2.
  *
  * A channel is referenced by its owner, by itself until it is closed, by each stream, by a
  * borrower, and by its queued task. A stream is referenced by its owner, and by itself until `end`
@@ -22,8 +22,8 @@
 
 enum {
     HANDSHAKE_TIMEOUT_MS = 4000, /* for the TLS handshake, and again for the server's SETTINGS */
-    /* A PING is sent after this much silence. Sessions notice a dead connection sooner: even the
-     * longest lease has a KeepAlive every 20 s, so a connection with a session needs no PING. */
+    /* A PING is sent after this much silence. Even the longest lease has a KeepAlive every 20 s, so
+     * a connection on which KeepAlives are answered needs no PING. */
     PING_AFTER_MS = 25000,
     PING_TIMEOUT_MS = 2000,
     WRITE_BYTES = 112 * 1024, /* the largest write, give or take a frame */

@@ -65,7 +65,8 @@ size_t stream_unsent_bytes(struct stream *s);
 struct jury_speaker stream_speaker(const struct stream *s);
 /* Returns the cause (cause.h) of the stream's failure, or 0. Call it in the `end` callback. */
 unsigned stream_cause(const struct stream *s);
-/* Returns the gRPC status that the server sent, or 0. Call it in the `end` callback. */
+/* Returns the gRPC status with which the server ended the stream: 0 if there is none, -1 if it is
+ * malformed. Call it in the `end` callback. */
 int stream_status(const struct stream *s);
 enum route_reach stream_reach(struct stream *s);
 /* True if the server has sent no SETTINGS, or has ended the stream with UNIMPLEMENTED or
