@@ -31,8 +31,8 @@ struct dial {
     struct lookup *lookup;
     struct lookup_listener listener;
     int connected;   /* the connected socket, owned; or -1 */
-    int error;       /* the most informative errno so far */
-    int64_t last_ns; /* when the last attempt began */
+    int error;       /* the errno to report; see note_error */
+    int64_t last_ns; /* when the last attempt began that did not fail at once */
     uint32_t attempts_count, pending_count;
     struct attempt attempts[LOOKUP_ADDRESSES_MAX];
 };

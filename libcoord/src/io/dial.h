@@ -23,7 +23,7 @@ unsigned dial_cause(const struct dial *d);
 const char *dial_overdue(const struct dial *d);
 /* Accepts NULL. */
 void dial_free(struct dial *d);
-/* True if a connection to `address` would use its UNIX socket. Does not block. */
+/* True if the UNIX socket `address->local` accepts a connection now. Does not block. */
 bool dial_finds_local(const struct endpoint *address);
 
 #endif

@@ -46,8 +46,8 @@ static const char *is_no_member(const Coord__V1__Answer *a)
     return good ? NULL : "the server did not identify its cell";
 }
 
-/* Records the cell's id and name. Later calls name the cell, so a server of another cell that has
- * taken over an address refuses them. */
+/* Records the cell's id and name. Later calls to the cell carry the id, so that a server of
+ * another cell that has taken over an address refuses them. */
 static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
 {
     struct coord_client *c = d->client;
@@ -57,8 +57,8 @@ static void learn_cell(struct discovery *d, const Coord__V1__MemberStatus *from)
     (void)snprintf(c->cell_name, sizeof c->cell_name, "%s", from->cell_name);
 }
 
-/* True if a short-lived client should reach the leader through the server that has answered. A
- * local user is never forwarded, because the leader knows it only by its UNIX socket. */
+/* True if a short-lived client should reach the leader through the server that has answered. It is
+ * false for a local user, whom a server knows only by the UNIX socket. */
 static bool begins_forwarded(const struct unary_found *found, const struct conn *asked,
                              const struct conn *leader)
 {
@@ -123,7 +123,7 @@ static void on_measured(void *context)
 {
     struct discovery *d = context;
     int64_t took_ms = (now_ns() - d->asked_ns) / NS_PER_MS;
-    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* longer: this process was paused */
+    if (d->again.answer != NULL && took_ms <= ASK_WAIT_MS) /* longer: polling was delayed */
         d->client->round_trip_ms = (uint32_t)took_ms;
     coord__v1__answer__free_unpacked(d->again.answer, NULL);
     finish(d);
@@ -131,8 +131,8 @@ static void on_measured(void *context)
 
 static void begin_round(void *context);
 
-/* True if discovery should give up, because more than half of the given endpoints have refused the
- * client. It is false without a deadline, and while a host name has another address to try. */
+/* True if the refusals of one round are a reason to give up: discovery has a deadline, they exceed
+ * half of the given endpoints, and lookup_has_alternative is false for every server. */
 static bool is_refused(const struct discovery *d, uint32_t refusals_count)
 {
     struct coord_client *c = d->client;

@@ -1,7 +1,7 @@
 /* dispatch_event.c - queues the events of watches for their callbacks, and bounds that queue.
  *
  * At most WATCH_EVENTS_QUEUED_MAX events of each watch are queued. At that bound, a new event
- * replaces an older one about the same aspect of the same node. If there is no such event, or the
+ * from the server replaces an older one that it makes obsolete. If there is no such event, or the
  * watch wants every change, all its queued events become one RESYNC. */
 #include <stdlib.h>
 #include <string.h>

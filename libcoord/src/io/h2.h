@@ -1,6 +1,6 @@
 /* h2.h - gRPC calls on one HTTP/2 connection, with nghttp2. It only takes and returns bytes, and
  * uses no socket, clock or lock. Unless a call has `is_early`, it is sent only after the server's
- * SETTINGS, so a stopped server does not get it. */
+ * SETTINGS, so a server that never answers on the connection does not get it. */
 #ifndef LIBCOORD_H2_H
 #define LIBCOORD_H2_H
 
@@ -21,7 +21,7 @@ enum { H2_BEGUN_BYTES_MAX = 256 * 1024 * 1024 };
 enum h2_outcome {
     H2_OK,
     H2_FAILED,
-    H2_REFUSED,         /* the server did nothing, as after a GOAWAY: safe to send again */
+    H2_REFUSED,         /* the call is safe to send again, as when a GOAWAY excludes it */
     H2_UNAUTHENTICATED, /* the gRPC status of that name, or a lasting TLS failure */
     H2_UNIMPLEMENTED,   /* the server does not know the method */
 };
@@ -76,7 +76,7 @@ struct h2 {
     bool heard;    /* a byte has arrived */
     bool ready;    /* the server's SETTINGS have arrived */
     bool draining; /* no new call can begin */
-    bool violated; /* the peer broke the protocol */
+    bool violated; /* nghttp2 returned an error, or the first byte was not HTTP/2 */
 };
 
 void h2_init(struct h2 *h, const char *authority, const struct h2_events *events);
