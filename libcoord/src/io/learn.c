@@ -1,4 +1,4 @@
-/* learn.c - keeps a client's endpoints up to date with the cell's member list. */
+/* learn.c - what a client learns from servers: the kind of cell, the epoch and the members. */
 #include "libcoord/src/inner.h"
 
 struct learned {
