@@ -43,9 +43,10 @@ struct poller {
     pthread_mutex_t guest_mutex; /* held from poller_enter to poller_leave */
     atomic_bool asleep;          /* the polling thread is in epoll_wait, with nothing to do */
 
-    /* These fields belong to the polling thread, except between poller_enter and poller_leave. */
+    /* These fields belong to the polling thread. Another thread may use `running` and `scratch`
+     * between poller_enter and poller_leave. */
     struct list running; /* tasks that run before the next event */
-    bool posted_due; /* `posted` is taken once per event, so that tasks cannot starve the sockets */
+    bool posted_due; /* it is the turn of `posted`; turns keep tasks from starving the sockets */
     bool timers_due;
     int events_count, events_done;
     struct epoll_event events[POLLER_EVENTS_MAX];
@@ -70,7 +71,8 @@ void poller_post_from_signal(struct poller *p, struct task *task);
 /* Wakes the polling thread from its current or next wait. */
 void poller_wake(struct poller *p);
 void poller_modify(struct poller *p, struct source *source, uint32_t events);
-/* True if this thread polls `p`, or did when its current callback began. */
+/* True if `p` is what this thread last gave to poller_set_current. During a callback, another
+ * thread may have taken over the polling. */
 bool poller_is_current(const struct poller *p);
 
 /* Returns true if the polling thread sleeps, and then keeps it from going on until poller_leave.

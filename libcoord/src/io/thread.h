@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Runs a function when the library is loaded, to register fork handlers before the application's.
- * The library then takes its mutexes last and releases them first, so other handlers may call it,
- * or wait for a thread that does. */
+/* Runs a function when the library is loaded, to register fork handlers early. The library takes
+ * its mutexes after the handlers that are registered later, and releases them first. So those
+ * handlers may call it, or wait for a thread that does. */
 #define AT_LOAD __attribute__((constructor(101)))
 
 /* Starts a thread that blocks all signals except faults, so that asynchronous signals go to the

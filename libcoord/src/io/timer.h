@@ -40,10 +40,10 @@ struct timer {
     void (*fire)(struct timer *t);
     atomic_uint *references;
     int64_t late_ns; /* how late it fired, for `fire` to read */
-    bool urgent;     /* when due, it fires before earlier timers; constant after its first use */
+    bool urgent;     /* when due, it fires before non-urgent timers; constant after first use */
 };
 /* Initializes a timer that is not set. `references` is incremented for each call of `fire`. It may
- * be NULL if only the polling thread frees the timer's owner. */
+ * be NULL if nothing else can free the timer's owner while the timer fires. */
 void timer_init(struct timer *t, struct timers *all, void (*fire)(struct timer *t),
                 atomic_uint *references);
 /* Sets the timer to at_ns; 0 means now. If it is set to an earlier time already, that time stays,

@@ -14,7 +14,7 @@ struct tls {
     const struct tls_folder *folder; /* borrowed */
     char *server_name;               /* owned */
     struct buffer sealed;            /* encrypted output, which the owner sends and removes */
-    bool established;                /* the handshake is over */
+    bool established;                /* the handshake has succeeded */
     uint32_t member; /* once established: N for member N of a Byzantine cell; else 0 */
     uint64_t key;    /* with `member`: as in struct jury_speaker */
     bool rejected;   /* the server's certificate was refused, or the server does not speak TLS */
