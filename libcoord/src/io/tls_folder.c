@@ -266,7 +266,7 @@ static bool refresh(struct tls_folder *f)
 /* ---- connections ---- */
 
 /* Gives OpenSSL the key for a handshake. If a later connection has loaded a different key
- * meanwhile, this handshake fails. */
+ * meanwhile, it does not match this connection's certificate. */
 static int on_certificate_request(SSL *ssl, void *context)
 {
     const struct file *file = &((struct tls_folder *)context)->current.files[TLS_FILE_KEY];

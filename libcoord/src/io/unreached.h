@@ -10,11 +10,11 @@
 void unreached_note_leader(struct coord_client *client, const char *address);
 /* Records that a call or stream to this server failed, and why. */
 void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
-/* Records that a call failed because of a certificate or its absence. Error messages prefer this
- * reason to ordinary failures. */
+/* Records that a call ended as H2_UNAUTHENTICATED. Error messages prefer this reason to ordinary
+ * failures. */
 void unreached_note_refusal(struct conn *c, const char *why);
-/* Writes the last refusal because of a certificate to `ret`, or else the last one by a limit on
- * connections. Returns false if neither is recent. */
+/* Writes the last reason from unreached_note_refusal to `ret`, or else the last refusal by a limit
+ * on connections. Returns false if neither is recent. */
 bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES]);
 /* Records as a failure that the server answered from an earlier epoch, and writes the reason to
  * `ret`. The reason assumes that the server is in epoch 1. */

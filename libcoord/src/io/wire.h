@@ -13,7 +13,7 @@ struct wire {
     struct source source;
     struct tls *tls;   /* owned; NULL: plain */
     bool full;         /* the last write was short: `ready` is also called when there is room */
-    bool lent;         /* `ready` is not called for input */
+    bool lent;         /* the socket is not polled for input */
     bool has_borrower; /* set until wire_return, even after a recall */
     /* The bytes that the peer had acknowledged when wire_upload_age_ms last returned an age. */
     uint64_t acked_bytes;

@@ -85,7 +85,7 @@ static coord_error claim_attempt(const struct claim *claim, coord_lock **ret_loc
     return COORD_OK;
 }
 
-/* Reports the thread's last error, and pauses. */
+/* Reports `e` with the thread's error detail, and pauses. */
 static void claim_back_off(const struct claim *claim, coord_error e, int64_t *pause_ms)
 {
     pthread_mutex_lock(&claim->keeper->mutex);

@@ -1,10 +1,10 @@
 /* follow.c - coord_keeper_follow: keeps a copy of a node and its children in each session, and
- * shows it to the application after each change. The task's update is a read of the whole copy. */
+ * shows it to the application when it changes. The task's update is a read of the whole copy. */
 #include "libcoord/src/keeper/task.h"
 #include "libcoord/src/ops/folder.h"
 
-/* Shows the copy to the application if it is new. The task may be freed afterwards, unless this is
- * called from a task_take. */
+/* Shows the copy to the application if its revision is new or the task was behind. The task may be
+ * freed afterwards, unless this is called from a task_take. */
 static void show(coord_task *t, struct folder *f)
 {
     const coord_view view = folder_view(f);

@@ -35,7 +35,7 @@ struct coord_keeper {
     coord_session *next;     /* counted; open but not handed out, or NULL */
     coord_session *previous; /* counted; replaced, but its last callbacks may be pending; or NULL */
     bool closed;
-    bool calls_back;   /* a callback of the application runs */
+    bool calls_back;   /* set from keeper_callback_begin to keeper_callback_end */
     coord_error error; /* why the application has no live session */
     char detail[DETAIL_BYTES];
     struct keeper_reports reports;
@@ -44,7 +44,7 @@ struct coord_keeper {
     atomic_uint loans_count; /* changes only under the mutex */
     struct task stop;        /* holds a reference while it is posted */
     atomic_bool stop_posted, stop_wanted;
-    bool stopped; /* the session is interrupted, and the waiters are woken */
+    bool stopped; /* the wanted stop has been carried out */
 
     /* task.c */
     struct list tasks;    /* of struct coord_task */
@@ -52,7 +52,7 @@ struct coord_keeper {
 
     /* close.c */
     coord_session *ending; /* counted; its close waits for the loans; or NULL */
-    bool lingers;          /* the close has returned, so the last loan ends `ending` */
+    bool lingers;          /* the close no longer waits, so the last loan ends `ending` */
     bool owns_client;
     atomic_uint closers_count; /* the closes under way; the last one closes an owned client */
     coord_done_callback *close_done;
@@ -66,7 +66,7 @@ void keeper_unref(coord_keeper *k);
 /* Takes a reference and the mutex. keeper_leave gives up both. */
 coord_keeper *keeper_enter(coord_keeper *k);
 void keeper_leave(coord_keeper *k);
-/* These two surround each callback of the application, and release the mutex for it. */
+/* These two release the mutex around a callback, and let coord_keeper_close wait for it. */
 void keeper_callback_begin(coord_keeper *k);
 void keeper_callback_end(coord_keeper *k);
 /* Checks a path as far as that is possible without the cell. */
@@ -97,7 +97,7 @@ int64_t keeper_farewell_ms(const coord_keeper *k);
 
 /* Returns whether `e` counts as a loss of the leadership. It may ask the cell. */
 bool work_means_loss(const coord_lock *lock, coord_error e, bool is_stopped, int64_t term_began_ns);
-/* Returns whether `e` is the result of a write that was cancelled on its way. */
+/* Returns whether `e` counts as the result of a write that was cancelled on its way. */
 bool work_was_interrupted(const coord_lock *lock, coord_error e, int64_t term_began_ns);
 
 /* ---- close.c, report.c and task.c; the caller holds the mutex and a reference ---- */
