@@ -1,7 +1,8 @@
 /* leaders.c - coord_keeper_observe: joins the observers of successive sessions into one series.
  *
  * Each observer begins with the present, so its first report may repeat the last one. `bytes` is
- * the sequencer that was reported last: "" for nobody, and NULL before the first report. */
+ * the sequencer that was reported last: "" for nobody or a denial, and NULL before the first
+ * report. */
 #include <stdlib.h>
 #include <string.h>
 

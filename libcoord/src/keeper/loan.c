@@ -126,8 +126,8 @@ void keeper_pause(coord_keeper *k, int64_t until_ns)
     pthread_mutex_unlock(&k->mutex);
 }
 
-/* The reason comes from discovery if that has not finished, because discovery knows it long before
- * the keeper's first attempt times out. */
+/* Until the cell is found, the reason comes from discovery, which may know it long before the
+ * keeper's first attempt times out. */
 coord_error keeper_no_session(coord_keeper *k)
 {
     char why[DETAIL_BYTES] = "the session has expired and is not replaced yet";

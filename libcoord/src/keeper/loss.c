@@ -7,10 +7,10 @@
 #include "libcoord/src/keeper/keeper.h"
 
 /* A cell counts as silent if it does not answer within SILENT_MS and two round trips. It gets less
- * time if it has already been too slow for a call in this term. */
+ * time if last_unanswered says that it was too slow. */
 enum { SILENT_MS = 450, SILENT_AGAIN_MS = 100 };
 
-/* Returns why the session's last unanswered call ended, if it did so during the term. */
+/* Returns the reason that note_unanswered recorded last, if it did so during the term. */
 static enum unanswered last_unanswered(coord_session *s, int64_t term_began_ns)
 {
     pthread_mutex_lock(&s->mutex);

@@ -4,8 +4,8 @@
  * node, which is called an update, and does so again when an event calls for it. A failed call is
  * repeated after a pause. Nothing else sets a timer, so an idle task never wakes.
  *
- * keeper.mutex guards all fields. The functions of a kind need it, and so do those here except
- * keeper_task_start.
+ * keeper.mutex guards the fields that change. The functions of a kind need it, and so do those here
+ * except keeper_task_start.
  *
  * Invariant: a task has at most one `step` in flight, and keeps its session until that ends. */
 #ifndef LIBCOORD_KEEPER_TASK_H
@@ -33,7 +33,7 @@ struct task_kind {
 };
 
 struct coord_task {
-    uint32_t references;  /* one for the application, one until it ends, and one for a callback */
+    uint32_t references;  /* one for a returned handle, one until it ends, one for a callback */
     coord_keeper *keeper; /* counted */
     struct list place;    /* in keeper->tasks, until it ends or the keeper closes */
     const struct task_kind *kind;
@@ -52,7 +52,7 @@ struct coord_task {
     coord_observer *observer;  /* owned, or NULL */
     bool is_due;               /* it needs an update, whatever the two revisions say */
     uint64_t revision;         /* of the last update, or of a follower's last view */
-    uint64_t changed_revision; /* of the last event that calls for an update */
+    uint64_t changed_revision; /* of the last event that keeper_task_changed accepted */
     int64_t behind_since_ns;   /* when it began to wait for an update, or 0 */
     uint64_t instance;         /* of the ephemeral node that it wrote last, or 0 */
 
@@ -81,7 +81,7 @@ void keeper_task_update(coord_task *t);
 void keeper_task_fall_behind(coord_task *t);
 /* Sets the task's error, and records that the task no longer waits for the cell. */
 void keeper_task_set_error(coord_task *t, coord_error error, const char *detail);
-/* These two surround each callback of the application, and release the mutex for it. The first
+/* These two surround a call of on_view or on_leader, and release the mutex for it. The first
  * returns false if no callback may run. The task may be freed after the second, unless it is called
  * from a task_take. */
 bool keeper_task_callback_begin(coord_task *t);

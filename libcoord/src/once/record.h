@@ -2,7 +2,8 @@
  *
  * The record is one JSON object without white space, whose members have this order:
  *   {"tick":TIME,"called":TIME,"finished":TIME,"host":TEXT}
- * A later release may append members, so a reader ignores what follows the host. */
+ * coordctl's --once-at appends members, and so may a later release. once_record_parse ignores what
+ * follows the host. */
 #ifndef LIBCOORD_ONCE_RECORD_H
 #define LIBCOORD_ONCE_RECORD_H
 

@@ -29,7 +29,8 @@ const char *once_call_fault(const struct once_call *call)
         return "period_ms: must be from 1 ms to 366 days";
     if (call->called_ms <= 0 || call->called_ms > TIMESTAMP_MS_MAX - 2 * ONCE_PERIOD_MS_MAX)
         return "called_ms: must be a Unix time in milliseconds";
-    /* A local date is up to 14 hours ahead of UTC. A later tick would block the job until then. */
+    /* A future tick blocks the job until its time. The limit leaves room for a local date, which is
+     * up to 14 hours ahead of UTC. */
     if (call->tick_ms < 0 || call->tick_ms > call->called_ms + ONCE_DAY_MS)
         return "tick_ms: must be after 1970, and at most a day ahead of the clock";
     return NULL;

@@ -1,5 +1,5 @@
 /* tick.h - decides whether a call of a scheduled job runs the work, and for which tick. Pure.
- * Every client follows this rule, because the gateway applies it for Go, Java and JavaScript.
+ * coord_once_check applies this rule, and Go, Java and JavaScript reach it through the gateway.
  * docs/reference/scheduled-jobs.md explains it.
  *
  * Invariant: a tick that is due is later than the recorded one. */

@@ -13,7 +13,7 @@ enum { DELAY_MS_MAX = 60000, TRY_DEADLINE_MS = 10000 };
 static bool take_grant(struct call *c, const Coord__V1__Answer *answer)
 {
     c->lock->sequencer = sequencer_granted(answer);
-    if (c->lock->sequencer != NULL) /* otherwise the next step releases the lock */
+    if (c->lock->sequencer != NULL) /* otherwise release_unless_safe releases the lock */
         c->lock->generation = answer->granted->generation;
     return true;
 }
@@ -86,8 +86,8 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 
 static coord_error granted(struct call *c, coord_error e)
 {
-    /* A server that does not know `transient` cannot name it in its error. A semaphore then falls
-     * back to its recipe. */
+    /* A cell that lacks `transient` and `permits` may report only an unknown field. A semaphore
+     * then falls back to its recipe. */
     if (e == COORD_ERR_UNSUPPORTED && (detail_cause() & CAUSE_UNKNOWN_FIELD) != 0)
         return fail(e, "a transient lock needs feature level 5, and %s",
                     client_kind(c->client)->low_level);

@@ -15,7 +15,7 @@
 enum {
     POLL_MS = 25,
     CLOSE_MS = 1000,
-    ANSWER_MS = 60 * 1000, /* without a deadline, a member that is silent this long has failed */
+    ANSWER_MS = 60 * 1000, /* the longest wait for one answer, in a call without a deadline */
     CATCH_UP_MS = 5000,    /* a member that lags this long has failed */
     SURVEY_ROUNDS = 2,
 };
@@ -166,7 +166,7 @@ static bool keep_latest_epoch(struct call *c, const Coord__V1__Answer *status)
     return !client_is_past(c->client, status);
 }
 
-/* Records the members that have answered as sources. The given endpoints are asked first, because
+/* Records the members that have answered as sources. A given endpoint takes precedence, because
  * the members' own addresses may be unreachable across NAT. */
 static coord_error surveyed(struct call *c, coord_error e)
 {
@@ -220,8 +220,8 @@ static coord_error begin_survey(struct call *c, coord_error e)
 
 /* ---- downloading ---- */
 
-/* Goes on to the next source unless the download is complete. A member that has failed is not asked
- * again. One that is busy with another download is asked again in turn, until busy_until_ns. */
+/* Ends the call, or goes on to the next source. A member that has failed is not a source again.
+ * One that is busy with another download is asked again in turn, until busy_until_ns. */
 static coord_error source_ended(struct call *c, coord_error e)
 {
     struct download *d = c->state;

@@ -82,8 +82,8 @@ static coord_error ask(struct call *c)
                         list, first, unary_wait_ms(c->deadline_ns, cell_poll->wait_ms), asked);
 }
 
-/* Returns whether discovery is in its first round. After a failed round the cell may be down, so it
- * is not worth waiting for. */
+/* Returns whether discovery runs and has recorded no failure. After a failure the cell may be down,
+ * so it is not worth waiting for. */
 static bool is_finding_cell(struct coord_client *client)
 {
     pthread_mutex_lock(&client->mutex);
