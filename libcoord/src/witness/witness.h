@@ -5,8 +5,8 @@
  * PIPE and HOLDER are file descriptors; HOLDER is a pidfd. The pipe carries one struct
  * witness_brief with its text, and then notes (enum witness_note). The witness reports only when
  * the kernel says that the whole holder has ended, and every command that started is dead. With
- * `awaits_orphans`, the holder's subprocesses must be dead too (orphans.h). A closed pipe proves
- * nothing. */
+ * `awaits_orphans`, it also waits for the subprocesses that it can find (orphans.h). A closed pipe
+ * proves nothing. */
 #ifndef LIBCOORD_WITNESS_H
 #define LIBCOORD_WITNESS_H
 
@@ -48,11 +48,11 @@ struct witness_brief {
 struct witness;
 /* Starts the process, which waits for its brief. An error has a detail. */
 coord_error witness_start(bool awaits_orphans, struct witness **ret);
-/* A flag of coord_session_options that is not public. The session has no witness at first, but the
- * cell will accept the report of one that witness_start_late starts. */
+/* A flag of coord_session_options that is not public. It opens the session as witnessed without
+ * starting a witness, so that witness_start_late can add one. */
 #define WITNESS_MAY_START_LATE (UINT64_C(1) << 47)
 /* Gives a witness to an open session that has this flag and runs no commands. It does nothing if
- * the session has one. If the process cannot start, the session ends with its lease. */
+ * the session has one. If no witness starts, a dead holder's session lasts until its lease ends. */
 void witness_start_late(struct coord_session *s, bool awaits_orphans);
 
 /* These accept NULL, and need session.mutex. If a write fails, they dismiss the witness. */
