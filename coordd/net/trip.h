@@ -9,11 +9,11 @@
  * second. */
 enum { TRIP_LONG_US = 2000 };
 
-/* Returns whether the connection's shortest round trip so far was long; false for a UNIX socket. */
+/* Returns whether the connection's shortest recent round trip was long; false for a UNIX socket. */
 bool trip_is_long(int fd);
 
 struct trip_progress {
-    uint32_t round_trip_us;   /* the shortest so far; 0: unknown */
+    uint32_t round_trip_us;   /* the shortest recent one; 0: unknown */
     uint64_t acked_bytes;     /* since the connection began */
     uint64_t sacked_bytes;    /* selectively acknowledged (SACK); an estimate */
     uint64_t in_flight_bytes; /* sent, and not among acked_bytes; an estimate */

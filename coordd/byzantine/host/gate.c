@@ -8,7 +8,7 @@
 enum { STATUS_REQUEST_BYTES_MAX = 64 };
 
 /* Returns whether the principal starts with `prefix`, and no slash follows. The number is not
- * checked. A URI such as member://x is an ordinary user's. */
+ * checked. */
 static bool is_numbered(const char *principal, const char *prefix)
 {
     size_t length = strlen(prefix);

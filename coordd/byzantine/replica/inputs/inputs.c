@@ -193,7 +193,7 @@ static void await(struct inputs *p, struct entry *e, uint64_t applied_min, uint6
 
     if (e->key != 0 && bft_count(pool_portable_receipts(
                            p, e, applied_min, pool_usable_until_ms(p))) < e->class.receipts) {
-        bft_settle(p->bft, e->key); /* its receipts are too old, or in the future */
+        bft_settle(p->bft, e->key); /* too few of its receipts still count */
         e->key = 0;
     }
     if (e->key != 0 || bft_count(members) < e->class.receipts)
