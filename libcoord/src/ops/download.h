@@ -56,6 +56,6 @@ coord_error download_go_on(struct call *c); /* the step after a piece */
 coord_error download_fail_source(struct call *c, const char *why);
 
 /* ---- byzantine/backup.c ---- */
-coord_error download_check_begin(struct call *c); /* replaces the survey */
+coord_error download_check_begin(struct call *c); /* the counterpart of op_backup */
 
 #endif

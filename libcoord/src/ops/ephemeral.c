@@ -3,9 +3,9 @@
  * The owner of an instance never changes, so the one write that succeeds is atomic. Servers of
  * every version know these commands.
  *
- * The asynchronous sets of one path run one at a time. Otherwise a set that has to start again
- * would overwrite a later one. A blocking set does not wait for them, because they wait for
- * callbacks. */
+ * Within a session, the asynchronous ephemeral sets of one path run one at a time. Otherwise a set
+ * that has to start again could overwrite a later one. A blocking set does not wait for them,
+ * because they wait for callbacks. */
 #include <string.h>
 
 #include "libcoord/base/check.h"

@@ -1,8 +1,8 @@
 /* folder.c - see folder.h.
  *
- * The events of a revision come in one message, and the session handles a message in one step under
- * its mutex. That step queues them here, and not in the callback queue. So whoever takes the queue
- * under the same mutex gets whole revisions. */
+ * The events of a revision come in one message, with a RESYNC if some do not fit. The session
+ * handles a message in one step under its mutex. That step queues the events here, and not in the
+ * callback queue. So whoever takes the queue under the same mutex gets whole revisions. */
 #include "libcoord/src/ops/folder.h"
 
 #include <stdlib.h>
@@ -17,7 +17,7 @@ enum { FOLDER_CHANGES_MAX = WATCH_EVENTS_QUEUED_MAX, FOLDER_CHANGES_BYTES_MAX = 
 
 struct folder {
     atomic_uint references; /* the user's, the watch's and that of a read */
-    coord_session *session; /* counted; NULL until the watch opens */
+    coord_session *session; /* counted; NULL before op_folder_watch */
     char *path;             /* owned; inside the cell */
 
     /* session.mutex guards these. */

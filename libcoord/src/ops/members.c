@@ -1,8 +1,9 @@
 /* members.c - reads and changes the member list and the feature level.
  *
- * Every change is safe to repeat, so it is offered to one server after the other until the leader
- * gives a verdict. A status request goes first: without a leader no change is sent, and the caller
- * knows that nothing has changed. The exception is a hold of the level, which any member takes. */
+ * Every change is safe to repeat. So in a Paxos cell it is offered to one server after the other
+ * until the leader gives a verdict. A status request goes first: without a leader no change is
+ * sent, and the caller knows that nothing has changed. The exception is a hold of the level, which
+ * any member takes. */
 #include <stdio.h>
 #include <string.h>
 

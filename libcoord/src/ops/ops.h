@@ -34,10 +34,9 @@ coord_error op_get(struct call *c, coord_freshness freshness);
 coord_error op_stat(struct call *c, coord_freshness freshness);
 coord_error op_put(struct call *c, struct slice content, const coord_write_options *o);
 coord_error op_create(struct call *c, struct slice content, const coord_write_options *o);
-/* Deletes the node. `handle` is that of the lock that the caller holds on it, or 0. */
+/* Deletes the node. `handle` is that of the lock that the caller holds or awaits on it, or 0. */
 coord_error op_delete(struct call *c, const coord_write_options *o, uint64_t handle);
-/* Lists the lock of the node, or else the first lock below it. With `session` 0, the listing has
- * the claims of all sessions. */
+/* Lists the first readable lock at or below the node. `session` is as in coord.v1.ListLocks. */
 coord_error op_first_lock(struct call *c, uint64_t session, call_take *take);
 
 ProtobufCBinaryData message_data(struct slice content);
@@ -46,7 +45,7 @@ coord_error write_options_check(const coord_write_options *o, uint32_t flags);
 /* Validates read options, which may be NULL, and returns their freshness in *ret. */
 coord_error read_options_check(const coord_read_options *o, coord_freshness *ret);
 
-/* Serves a Get from the cache, or sends one that fills the cache (cached.c). */
+/* Serves a Get from the cache, or sends one whose answer may be cached (cached.c). */
 coord_error op_cached(struct call *c, call_take *take);
 /* Fails with COORD_ERR_UNSUPPORTED if `refusal`, a text of struct cell_kind, is not NULL. */
 static inline coord_error op_unless(const char *refusal)
@@ -146,7 +145,7 @@ struct coord_watch *watch_new(const struct call *c, uint32_t what, coord_watch_c
 coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_revision);
 /* Queues a DISPATCH_EVENT_BEGIN, so that the callback runs. Does nothing in a closed session. */
 void watch_prompt(struct coord_watch *w);
-/* Does the same within a step of the session, which wakes the callback queue afterwards. */
+/* Only queues that event. The caller holds session.mutex, and dispatch_wake must follow. */
 void watch_queue_prompt(struct coord_watch *w);
 /* The last step of a call that opens c->result.watch. It closes the watch after an error. */
 coord_error watch_opened(struct call *c, coord_error e);
