@@ -145,8 +145,7 @@ static coord_error registered(struct call *c, coord_error e)
         return e;
     struct coord_session *s = c->session;
     watch_prompt(c->result.watch);
-    /* The caller can see the new state once this call returns, so earlier events are delivered
-     * first. */
+    /* The caller can see the new state once this call returns, so let earlier events go first. */
     if (!c->is_async)
         dispatch_await(&c->client->dispatch, atomic_load(&s->last_event), c->deadline_ns);
     pthread_mutex_lock(&s->mutex);

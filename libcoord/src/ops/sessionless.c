@@ -1,4 +1,4 @@
-/* sessionless.c - sends each request of a handle without a session to the leader separately.
+/* sessionless.c - sends a single request to the leader, without a session.
  *
  * A request finds the leader as a session's Open does: search/leader_search.h chooses the servers
  * and the pauses, and search/route.h the route to each. A lookout ends a read's wait for a

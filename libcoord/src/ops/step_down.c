@@ -15,7 +15,7 @@
 enum {
     LEADER_WAIT_MS = 3000, /* for one server */
     LEADER_PAUSE_MS = 50,
-    HEIR_TRIES_MAX = 40, /* how often the leader may refuse the successor: about 2 s in all */
+    HEIR_TRIES_MAX = 40, /* refusals with CAUSE_SUCCESSOR: about 2 s in all */
     HAND_OVERS_MAX = 3,  /* if the same member still leads after these: UNAVAILABLE */
 };
 
@@ -27,7 +27,7 @@ struct hand_over {
     bool confirmed;   /* `asked` has stepped down, and the successor is not known yet */
     uint32_t hand_overs_count, heir_tries_count;
     bool has_peers; /* the leader is not the only voter */
-    uint32_t turn;  /* counts the turns through the client's endpoints */
+    uint32_t turn;  /* selects the next of the client's endpoints */
     char address[CLIENT_SESSION_ADDRESS_BYTES_MAX + 1];
     char why[DETAIL_BYTES];
 };
@@ -67,8 +67,8 @@ static coord_error try_again(struct call *c)
     return ++c->tries > 1 ? call_pause(c, LEADER_PAUSE_MS, probe) : probe(c, COORD_OK);
 }
 
-/* Returns whether to stop after the leader has refused the successor: after too many tries, or just
- * before the deadline. The caller then gets that reason rather than a timeout. */
+/* Returns whether to stop at a refusal with CAUSE_SUCCESSOR: after too many tries, or just before
+ * the deadline. The caller then gets the leader's reason rather than a timeout. */
 static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refusal)
 {
     enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };

@@ -1,7 +1,7 @@
 /* by_path.c - see by_path.h. The node is not looked up first: the request names no instance, so the
  * lock of an existing node costs one round trip, and a request that the cell refuses creates no
- * node. From feature level 6 on, the same request creates a missing node. Below it, a Create
- * follows. */
+ * node. From feature level 6 on, the same request creates a missing node. If the cell answers
+ * NO_NODE instead, a Create follows. */
 #include "libcoord/src/recipes/by_path.h"
 
 #include "libcoord/base/check.h"

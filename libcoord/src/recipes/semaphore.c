@@ -9,7 +9,7 @@
  * watches for a free permit.
  *
  * The gate's holder takes no permit while one of another N is held. It lists the permits first,
- * and nobody else can take one in between.
+ * and the gate keeps other callers from taking one in between.
  *
  *   survey -> acquire the gate -> survey -> try a free permit -> release the gate
  *                                   ^  \-> none is free: watch and wait --\
@@ -164,7 +164,7 @@ static coord_error await_change(struct call *c)
     call_then(c, survey_again);
     if (s->watch != NULL)
         return call_until(c, has_changed);
-    /* The watch has no callback, so a blocking call does not wait for the application's
+    /* The watch has no callback, so its events do not queue behind the application's
      * callbacks. */
     s->watch = watch_new(c, COORD_WATCH_LOCK | COORD_WATCH_SUBTREE, NULL, NULL);
     return watch_register(c, s->watch, 0);

@@ -2,7 +2,7 @@
  * leader.
  *
  * The balancer may pass each of them to a hung server too. So the present connection stays in use,
- * and hedges are dialled at intervals. The first hedge on which a server answers replaces it. */
+ * and hedges are dialled at intervals. The first hedge that becomes ready replaces it. */
 #include "libcoord/src/search/inner.h"
 
 enum {
@@ -19,8 +19,9 @@ int64_t hedges_interval_ns(const struct remote *r)
     return search_timeout_ns(r->search, ns_min(ms, HEDGE_MS_MAX));
 }
 
-/* True if the connection is not ready, or has been silent since somebody began to wait. A forwarder
- * sends its response headers at once, however slow the leader is, so any bytes from it count. */
+/* True if the connection is not ready, or has been silent since somebody began to wait. A session's
+ * forwarder sends its response headers at once, however slow the leader is, so any bytes from it
+ * count. */
 static bool is_silent(const struct remote *r)
 {
     const struct dialled *c = &r->connections[0];

@@ -1,4 +1,4 @@
-/* inner.h - what the files of the search share. Others use search.h and route.h. */
+/* inner.h - what the files of the search share. It is private to this folder. */
 #ifndef LIBCOORD_SEARCH_INNER_H
 #define LIBCOORD_SEARCH_INNER_H
 
@@ -46,8 +46,8 @@ void hedges_stop(struct remote *r);
 struct remote *forwarder_remembered(struct remote *member, enum route_kind kind);
 /* Returns a server that can forward to the member, preferably the one heard last, or NULL. */
 struct remote *forwarder_choose(struct remote *member, enum route_kind kind);
-/* Reports an answer through a forwarder. `was_needed`: the member's own address has failed, or is
- * probably out of reach. */
+/* Reports an answer through a forwarder. With `was_needed`, the client remembers the forwarder for
+ * other members too. */
 void forwarder_worked(struct remote *member, struct remote *forwarder, bool was_needed);
 /* Returns whether the client has a proxy among its endpoints, or remembers a forwarder. */
 bool forwarder_is_used(const struct client_search *s);
@@ -55,8 +55,8 @@ bool forwarder_is_used(const struct client_search *s);
 int64_t forwarder_wait_until(struct remote *member);
 /* Reports that the server has answered at its own address. */
 void forwarder_not_needed(struct remote *r);
-/* Returns whether `r` is a proxy, and no member has answered at its own address since the client
- * began to wait for one (members_until_ns). */
+/* Returns whether `r` is a proxy, and the client has begun a wait for the members' own addresses
+ * that forwarder_not_needed has not called off (members_until_ns). */
 bool forwarder_is_only_route(const struct remote *r);
 /* Returns whether the member has never answered, and the wait for members' addresses is over. */
 bool forwarder_hides(const struct remote *member);
@@ -83,7 +83,7 @@ struct remote *standby_choose(const struct remote *member);
 /* lookout.c */
 void lookouts_join(struct client_search *s, struct remote *awaited);
 void lookouts_leave(struct client_search *s);
-/* Reports that a session has attached to this leader. `returns`: it was attached before. */
+/* Reports that a session has attached to this leader. `returns`: it had a lease already. */
 void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns);
 void lookouts_tick(struct client_search *s);
 
