@@ -89,8 +89,8 @@ void leader_search_release(struct leader_search *f)
 
 /* ---- the member list ---- */
 
-/* If a listed server has answered without a proxy, every listed one gets a try before the
- * others. */
+/* An answer from a listed server, without a proxy, shows that the listed addresses work. The search
+ * then allows one failure for each of them before it turns to the others. */
 static void note_answer(struct leader_search *f, bool proxied)
 {
     if (f->endpoints[f->current].unlisted || proxied)
@@ -203,7 +203,7 @@ void leader_search_resume(struct leader_search *f, int64_t now_ns)
 {
     if (choose_in_turn(f, now_ns))
         return;
-    f->turn = (f->turn + 1) % f->endpoints_count; /* all servers are avoided */
+    f->turn = (f->turn + 1) % f->endpoints_count; /* all servers are skipped */
     choose(f, f->turn);
 }
 
@@ -260,8 +260,8 @@ bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char 
     uint32_t to = 0;
     note_answer(f, proxied);
     bool named = address != NULL && endpoint_learn(f, address, &to);
-    /* A forwarder that names the current server may have only just learned that this server leads,
-     * so the first such redirect is followed. A second one shows that it does not forward. */
+    /* A forwarder that names the current server may have only just learned that this server leads.
+     * After an earlier redirect, the answer is a dead end: the member probably does not forward. */
     bool is_news = to != f->current || (to != f->asked && f->redirects_count == 0);
     *ret_leader = named && is_news ? f->endpoints[to].address : "";
     if (!named)

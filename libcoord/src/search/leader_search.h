@@ -5,11 +5,12 @@
  * leader_search_redirect return true if they have chosen the next server; after false the caller
  * pauses.
  *
- * Servers are tried in turn, with a pause after each round. The turn begins at a random server, and
- * the pause is random and grows, because many clients lose one leader at the same time. A redirect
- * is not followed if the stream to that server broke a moment ago: then the followers do not know
- * yet that their leader is gone. A silent server may merely be cut off from this client, so a
- * redirect to it is followed, and route.h may go there through the server that named it.
+ * Servers are tried in turn, with a pause after each round. Unless a leader is known, the turn
+ * begins at a random server. The pause is random and grows. Both help when many clients lose one
+ * leader at the same time. A redirect is not followed if the stream to that server broke a moment
+ * ago: then the followers may not know yet that their leader is gone. A silent server may merely be
+ * cut off from this client, so a redirect to it is followed, and route.h may go there through the
+ * server that named it.
  *
  * The leader sends the member list when it changes. The list replaces the learned addresses. Given
  * addresses stay, but those outside the list are skipped while listed servers answer: a machine
@@ -20,14 +21,14 @@
 #include "libcoord/base/prng.h"
 #include "libcoord/src/session/session.h"
 
-enum { CLIENT_REDIRECTS_MAX = 4 }; /* the most redirects that are followed between two pauses */
+enum { CLIENT_REDIRECTS_MAX = 4 }; /* the limit of `redirects_count` */
 
 struct client_endpoint {
     char *address;   /* owned */
-    bool learned;    /* from a redirect or a member list; may be forgotten */
+    bool learned;    /* the application did not give it, so it may be forgotten */
     bool unlisted;   /* not in the latest member list: a former member, an alias or a proxy */
     bool has_broken; /* it is avoided at most CLIENT_SESSION_REFUSED_MS, as after a broken stream */
-    bool was_silent; /* it was silent since the last pause, and is skipped until the next */
+    bool was_silent; /* it is avoided longer, as after silence; the turn skips it this round */
     uint8_t doublings_count; /* how often its timeout has doubled */
     int64_t avoid_until_ns;
 };
@@ -83,8 +84,8 @@ bool leader_search_lost(struct leader_search *f, int64_t now_ns, int64_t avoid_m
  * empty. *ret_leader is that address, or "" if the answer is a dead end. */
 bool leader_search_redirect(struct leader_search *f, int64_t now_ns, const char *address,
                             bool proxied, const char **ret_leader);
-/* Chooses a later leader that a follower has named. Returns false if the address is invalid, or if
- * the caller is already asking there. No pause follows then. */
+/* Chooses a later leader that a follower has named. Returns false if the address is invalid or
+ * finds no room, or if the caller is already asking there. No pause follows then. */
 bool leader_search_move(struct leader_search *f, const char *address, bool is_asking);
 /* Reports that the current server leads. */
 void leader_search_found(struct leader_search *f, bool proxied, struct prng *prng);

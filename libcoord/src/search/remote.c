@@ -1,7 +1,7 @@
 /* remote.c - the connection to one server, which all sessions and calls of the client share, and
  * when it is replaced.
  *
- * A failed connection is replaced at its next use. Sessions and calls pause between attempts. */
+ * A failed connection is replaced at its next use. The callers pace their attempts. */
 #include "libcoord/base/check.h"
 #include "libcoord/src/search/inner.h"
 
@@ -197,7 +197,7 @@ void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns)
 void remote_unanswered(struct remote *r, uint32_t connection)
 {
     if (!is_ready(r))
-        r->asked_ns = 0; /* no request has left yet */
+        r->asked_ns = 0; /* a wait for a connection does not count as silence */
     else if (r->search->now_ns - r->asked_ns >= ms_to_ns(SEARCH_SILENCE_MS))
         remote_doubt(r, connection, r->asked_ns);
 }

@@ -182,8 +182,9 @@ void route_leads(const struct route *w)
         search_set_leader(s, w->target);
 }
 
-/* Returns the member that has taken the session. That need not be the target: the forwarder may
- * lead itself, and a standby passes a stream for a proxy on to whichever member leads. */
+/* Returns the member that has taken the session, or the target if that is unknown. They may differ:
+ * the forwarder may lead itself, and a standby passes a stream for a proxy on to whichever member
+ * leads. */
 static struct remote *leader_behind(const struct route *w, uint64_t term)
 {
     if (remote_leads_term(w->server, term))

@@ -1,7 +1,7 @@
 /* route.h - how one stream reaches one member: at its own address, or through a forwarder.
  *
  * Pure, and a part of the search (search.h). A stream normally goes to the member's address first.
- * If it has certainly not arrived there, it goes through a forwarder. It takes a forwarder at once
+ * If it has certainly not arrived there, it may go through a forwarder. It may take one at once
  * if one is remembered for the member (forwarder.c), or if that saves a session a handshake. After
  * route_begin, the caller opens a stream to `server`, and reports what becomes of it. The fields of
  * a route may be read outside a step. */
@@ -65,16 +65,16 @@ void route_end(struct route *w);
 /* Reports that the route's session is over. */
 void route_close(struct client_search *s, struct route *w);
 
-/* Looks for a better route. Call it at wake_ns and after SEARCH_WAKE. No connection may become
- * ready between this call and the drop of the stream. */
+/* Looks for a better route. Call it at wake_ns, and for a session also after SEARCH_WAKE. No
+ * connection may become ready between this call and the drop of the stream. */
 enum route_verdict route_tick(struct route *w, enum route_reach reach);
 /* Reports that the stream has ended, and that no server of the cell has acted on it. `is_outdated`:
  * the server is of an earlier epoch. */
 enum route_verdict route_declined(struct route *w, bool is_outdated);
-/* Returns whether a hedge has replaced the route's silent connection. */
+/* Returns whether a hedge has replaced the route's connection, or a later one, for silence. */
 bool route_is_superseded(const struct route *w);
-/* Returns the forwarder that is remembered for the target, or NULL. It does not consider a standby,
- * and may begin a probe. */
+/* Returns the forwarder to take at once, or NULL for the target's own address. It does not consider
+ * a standby, and may begin a probe. */
 struct remote *route_forwarder(struct remote *target, enum route_kind kind);
 
 /* ---- the caller's reports ---- */
