@@ -1,7 +1,7 @@
 /* search.h - a client's search for the leader: which servers it dials, waits for, uses and drops.
  *
  * Pure. One state machine serves all sessions and calls of a client. README.md defines its terms
- * and lists its rules. Each step has three parts:
+ * and lists its rules. A full step has three parts:
  *
  *   1. The caller sets the time with search_begin_step, and updates the state of each connection.
  *   2. It reports what has happened, or asks for a route, with a function of this header
@@ -35,7 +35,7 @@ enum {
 
 enum dial_state {
     DIAL_NONE,
-    DIAL_QUEUED, /* this process is busy with other handshakes */
+    DIAL_QUEUED, /* the dial has not begun, and may have to wait for other handshakes */
     DIAL_CONNECTING,
     DIAL_READY,
     DIAL_OVER, /* it has failed, or the server accepts no new stream on it */
@@ -47,7 +47,7 @@ struct dialled {
     bool is_full; /* only for a proxy: it allows no further stream on this connection */
     int64_t since_ns;
     int64_t ready_ns; /* 0: it has never been ready */
-    int64_t heard_ns; /* when the last bytes came */
+    int64_t heard_ns; /* when the last bytes came, or the attempt to connect last advanced */
 };
 
 /* The streams that the search opens for itself. A server has at most one of each. */
@@ -64,7 +64,7 @@ struct remote {
     bool is_given;                /* the application gave this address */
     bool is_listed;               /* it is given, or in the latest member list */
     bool is_proxy;     /* it is given, and no member's address: it may be a load balancer */
-    bool is_mapped;    /* a port mapping leads from this member's address to another member */
+    bool is_mapped;    /* another member answered at this address, as through a port mapping */
     int64_t heard_ns;  /* when a message last came on its first connection */
     int64_t failed_ns; /* when remote_failed was last called; 0 after a forwarded answer */
     int64_t broke_ns;  /* when remote_broke was last called */
@@ -72,14 +72,14 @@ struct remote {
     /* remote.c. The first connection is the one in use, and the others are hedges. */
     struct dialled connections[1 + SEARCH_HEDGES_MAX];
     uint32_t number;        /* of the first connection; it rises with each new one */
-    uint32_t users_count;   /* the routes, calls and errands that use it */
+    uint32_t users_count;   /* the server's routes, calls and errands, on any connection */
     uint32_t errands_count; /* the errands among them */
     bool is_doubted;        /* the connection may be useless, so the next user gets another */
     bool is_misled;         /* a stream on this connection to a proxy has missed the leader */
     bool has_turned_away;   /* a call on this connection has got no usable answer */
     bool forwards;          /* it was asked to forward a session, and so the KeepAlives too */
     int64_t asked_ns;       /* if after heard_ns: since when calls have had no answer here */
-    int64_t led_ns;         /* when the leader last answered on this connection; 0: never */
+    int64_t led_ns;         /* when remote_led was last called for this connection; 0: never */
     int64_t dead_end_ns;    /* if after led_ns: when this proxy began to miss the leader */
     int64_t beats_heard_ns; /* when the stream of KeepAlives was opened, or last had a message */
     uint32_t superseded;    /* the last connection that was silent while a hedge was not */
@@ -104,7 +104,7 @@ struct remote {
 struct lookout {
     struct remote *follower; /* borrowed; NULL: there is no stream */
     uint32_t connection;     /* the number of the stream's connection */
-    uint64_t after_term;     /* the follower reports only a later term */
+    uint64_t after_term;     /* the follower is asked for the leader of a later term */
     uint32_t failures_count; /* attempts in a row that failed or ended soon, without news */
     int64_t since_ns;        /* when it began to use its connection, or began to pause */
     int64_t delay_ns;        /* the random delay of the next dial, unless that is urgent */
@@ -114,10 +114,10 @@ struct lookout {
 
 struct search_order {
     enum search_order_kind {
-        SEARCH_DIAL,    /* .slot: a new connection takes its place; old streams go on */
+        SEARCH_DIAL,    /* .slot: a new connection takes its place, and the old one is hung up */
         SEARCH_HANG_UP, /* .slot: the connection closes after its last stream */
         /* .slot: this hedge becomes the first connection. Unless the old one is ready, its streams
-         * end, and the server has not seen them. */
+         * end as refused. */
         SEARCH_PROMOTE,
         SEARCH_NEXT_ADDRESS, /* the next dial prefers another address of the server's name */
         SEARCH_END_BEATS,    /* drop the stream of KeepAlives */
@@ -154,15 +154,15 @@ struct client_search {
     int64_t members_until_ns; /* ends the shared wait for members' addresses; 0 once one answers */
 
     /* standby.c */
-    uint32_t sessions_count; /* this client's sessions that have a lease */
+    uint32_t sessions_count; /* the routes with has_lease */
     int64_t spread_ns; /* the time in which all clients together may make one handshake each */
     int64_t scarce_until_ns; /* see search_set_scarce */
-    int64_t standby_ns;      /* when the client first dials a standby */
+    int64_t standby_ns;      /* the client wants no standby before this time */
 
     /* lookout.c */
     uint64_t term; /* the latest known term; 0: none */
     struct remote *term_leader;
-    struct remote *awaited;   /* the silent server of the latest route that asked for lookouts */
+    struct remote *awaited;   /* the target of the latest route that asked for lookouts */
     uint32_t looking_count;   /* the routes that ask for lookouts */
     int64_t looking_until_ns; /* lookouts stay until then, although no route asks for them */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
@@ -206,7 +206,7 @@ void search_note_leader(struct client_search *s, struct remote *leader);
 /* Sends later sessions and calls to this leader first, and closes unused connections to others. */
 void search_set_leader(struct client_search *s, struct remote *leader);
 void search_forget_leader(struct client_search *s, const struct remote *leader);
-/* Sends later calls to this leader through the forwarder, as if the leader's address had failed. */
+/* Sends later calls to this leader through a forwarder, as if the leader's address had failed. */
 void search_set_leader_behind(struct client_search *s, struct remote *leader,
                               struct remote *forwarder);
 /* Each server with has_turned_away gets a new connection for the next call, which a load balancer
@@ -220,7 +220,7 @@ void search_probe_ended(struct remote *member, bool is_answered);
 
 /* ---- one server, for callers that need no route (route.h) ---- */
 
-/* Makes the caller a user of the first connection until remote_leave, and returns its number. */
+/* Counts the caller as a user until remote_leave, and returns the first connection's number. */
 uint32_t remote_ask(struct remote *r);
 void remote_leave(struct remote *r);
 /* Provides a connection for a new stream of KeepAlives, which does not count as a user. */
@@ -232,7 +232,7 @@ void remote_heard(struct remote *r, uint32_t connection);
 void remote_doubt(struct remote *r, uint32_t connection, int64_t since_ns);
 /* Reports that a call has had no answer on this connection until its deadline. */
 void remote_unanswered(struct remote *r, uint32_t connection);
-/* Reports that the server has refused the client's certificate. A new connection follows soon,
+/* Reports that authentication has failed on this connection. It is replaced if that goes on,
  * because either side may get new TLS files. */
 void remote_refused(struct remote *r, uint32_t connection, bool has_other_address);
 /* Reports that a stream on this connection has not reached the leader. */

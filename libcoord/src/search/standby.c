@@ -1,6 +1,6 @@
 /* standby.c - keeps many clients from making their handshakes at the same time.
  *
- * A handshake costs a server 2 to 7 ms, so a new leader cannot take thousands within a lease. A
+ * A TLS handshake costs a server 2 to 7 ms, so a new leader cannot take thousands within a lease. A
  * client with a lasting session therefore usually keeps a connection to a follower, its standby
  * (lookout.c dials it). A session goes through that connection instead of waiting for a new one.
  * Dials that can wait are put off by a random time, which grows with the number of clients. */
@@ -85,8 +85,8 @@ static int64_t lookout_reached_ns(const struct remote *r)
 }
 
 /* A lookout's follower comes first, because it is already connected to the other members. Of two,
- * the one that was reached earlier may be cut off together with the leader. A local user is not
- * forwarded: a server knows it by its UNIX socket, and it would become anonymous. */
+ * the one that was reached earlier may be cut off together with the leader. A local user takes no
+ * standby: a server knows it by its UNIX socket, and it would become anonymous. */
 struct remote *standby_choose(const struct remote *member)
 {
     const struct client_search *s = member->search;
