@@ -17,7 +17,7 @@ struct pass_seat {
     bool founded, served;      /* facts about the seat's epoch */
     uint32_t wait_ms;
     struct fullest_backup fullest;
-    char why[PASS_WHY_BYTES]; /* why it was silent */
+    char why[PASS_WHY_BYTES]; /* why the seat gave no usable answer */
 };
 
 struct pass {

@@ -1,7 +1,7 @@
 /* writes.c - from a write's frame to a command, and from its result to the reply.
  *
  * If this file finds a part's arguments invalid, it replaces the part with one that fails when it
- * is applied. So the error of a multi is that of its first bad part, as in ZooKeeper. */
+ * is applied. So an invalid part of a multi does not hide the error of an earlier part. */
 #include <string.h>
 
 #include "coordd/service/zookeeper/inner.h"
