@@ -31,7 +31,9 @@ struct shared_folder {
 
     struct cell_call call;
     enum { STEP_NONE, STEP_QUEUED, STEP_OPEN, STEP_READ, STEP_CONFIRM } step;
-    uint64_t served; /* the call serves the questions up to this number */
+    int64_t call_due_ms;   /* the deadline of the newest reader when the call was queued */
+    struct wakeup overdue; /* for readers whose deadline comes before that */
+    uint64_t served;       /* the call serves the questions up to this number */
     uint64_t waited; /* the questions up to this number have had their turn in the queue of reads */
     uint64_t evictions_count; /* folders_evictions_count when the watch was asked for */
     bool is_dropped;          /* it is freed when its call ends */
@@ -68,6 +70,8 @@ static void shared_folder_free(struct shared_folder *f)
 static void drop(void *context)
 {
     struct shared_folder *f = context;
+    evictions_count += !list_empty(&f->idle_link);
+    wakeup_cancel(&f->overdue);
     list_append_all(&f->resting, &f->asking);
     for (struct folder_reader *r; (r = first_of(&f->resting)) != NULL; r->folder = NULL)
         list_remove(&r->link);
@@ -92,7 +96,7 @@ uint64_t folders_evictions_count(void)
 
 bool folders_evict_idle(uint64_t count_before)
 {
-    for (; idle_count > 0; evictions_count++)
+    while (idle_count > 0)
         drop_longest_idle();
     return evictions_count > count_before;
 }
@@ -108,6 +112,26 @@ static void count_bytes(struct shared_folder *f)
     total_bytes -= f->bytes;
     f->bytes = f->copy == NULL ? 0 : folder_bytes(f->copy);
     total_bytes += f->bytes;
+}
+
+static void time_first_reader(struct shared_folder *f)
+{
+    const struct folder_reader *first = first_of(&f->asking);
+    if (first != NULL && first->due_ms < f->call_due_ms)
+        wakeup_set(&f->overdue, first->due_ms);
+}
+
+/* The call gets the deadline of its newest reader. With that of the oldest, steady requests would
+ * leave each call too little time, even after an outage has ended. */
+static void submit(struct shared_folder *f)
+{
+    f->step = STEP_QUEUED;
+    f->served = questions_count;
+    f->call_due_ms = container_of(f->asking.previous, struct folder_reader, link)->due_ms;
+    calls_submit_within(&f->call, ms_max(1, f->call_due_ms - loop_now_ms()));
+    if (first_of(&f->asking)->asked <= f->waited) /* readers of several calls queue only once */
+        calls_move_to_front(&f->call);
+    time_first_reader(f);
 }
 
 /* Starts the folder's next call, or lets it idle, and keeps the bounds. It may free the folder. */
@@ -127,11 +151,7 @@ static void settle(struct shared_folder *f)
         idle_count++;
         wakeup_set(&f->idle_end, loop_now_ms() + FOLDER_IDLE_MS);
     } else if (first != NULL) {
-        f->step = STEP_QUEUED;
-        f->served = questions_count;
-        calls_submit_within(&f->call, ms_max(1, first->due_ms - loop_now_ms()));
-        if (first->asked <= f->waited) /* readers that need several calls queue only once */
-            calls_move_to_front(&f->call);
+        submit(f);
     }
     while (idle_count > FOLDERS_IDLE_MAX || (idle_count > 0 && total_bytes > FOLDERS_BYTES_MAX))
         drop_longest_idle();
@@ -185,6 +205,24 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     return coord_stat_get_async(session, f->path, deadline_ms, calls_done, call);
 }
 
+static void answer_reader(struct folder_reader *r, const coord_result *result)
+{
+    r->asked = 0;
+    list_remove(&r->link);
+    list_append(&r->folder->resting, &r->link);
+    r->answer(r, result);
+}
+
+static void on_overdue(void *context)
+{
+    struct shared_folder *f = context;
+    const coord_result result = calls_overdue_result();
+    int64_t due_ms = f->overdue.due_ms;
+    for (struct folder_reader *r; (r = first_of(&f->asking)) != NULL && r->due_ms <= due_ms;)
+        answer_reader(r, &result);
+    time_first_reader(f);
+}
+
 /* Answers at most `count_max` of the readers that the call has served and that are due by then. */
 static void answer_readers(struct shared_folder *f, const coord_result *result, size_t count_max,
                            int64_t due_ms)
@@ -195,10 +233,7 @@ static void answer_readers(struct shared_folder *f, const coord_result *result, 
         if (r->asked > f->served || r->due_ms > due_ms)
             continue;
         count_max--;
-        r->asked = 0;
-        list_remove(&r->link);
-        list_append(&f->resting, &r->link);
-        r->answer(r, result);
+        answer_reader(r, result);
     }
 }
 
@@ -219,15 +254,12 @@ static void answer_from_copy(struct shared_folder *f, uint64_t read_revision)
         note_question(r); /* the callback for this change may have come before the answer */
 }
 
-/* The call had the deadline of its first reader. If it ran out of time, the others still have some.
- */
+/* If the call has run out of time, readers with a later deadline get another call. */
 static void answer_failure(struct shared_folder *f, const coord_result *r)
 {
     bool is_timeout = r->error == COORD_ERR_TIMEOUT || r->error == COORD_ERR_UNAVAILABLE ||
                       r->error == COORD_ERR_THROTTLED || r->error == COORD_ERR_JEOPARDY;
-    const struct folder_reader *first = first_of(&f->asking);
-    if (first != NULL)
-        answer_readers(f, r, SIZE_MAX, is_timeout ? first->due_ms : INT64_MAX);
+    answer_readers(f, r, SIZE_MAX, is_timeout ? f->call_due_ms : INT64_MAX);
 }
 
 static void done(struct cell_call *call, const coord_result *r)
@@ -251,6 +283,7 @@ static void done(struct cell_call *call, const coord_result *r)
         f->watch = r->watch;
     else if (!is_repeated)
         answer_failure(f, r);
+    wakeup_cancel(&f->overdue);
     f->step = STEP_NONE;
     settle(f);
 }
@@ -270,6 +303,7 @@ void folders_join(struct folder_reader *reader, const char *path)
         list_init(&f->asking);
         list_init(&f->resting);
         wakeup_init(&f->idle_end, drop, f);
+        wakeup_init(&f->overdue, on_overdue, f);
         CHECK(avl_insert(&folders, &f->by_path, &key, by_path) == NULL);
     }
     end_idling(f);

@@ -26,11 +26,11 @@ void folders_join(struct folder_reader *reader, const char *path);
 void folders_ask(struct folder_reader *reader);
 /* Does nothing if the reader has not joined. */
 void folders_leave(struct folder_reader *reader);
-/* Returns how many copies folders_evict_idle has dropped so far. */
+/* Returns how many copies were dropped so far while they were idle. */
 uint64_t folders_evictions_count(void);
 /* Drops the copies that have no reader, after a quota has refused a watch. `count_before` is the
  * count of evictions when that watch was asked for. Returns whether it is worth asking again,
- * because this call or an earlier one has freed a watch since then. */
+ * because an idle copy has given up its watch since then. */
 bool folders_evict_idle(uint64_t count_before);
 /* Drops all copies. Their readers leave, and get no answer. */
 void folders_drop_all(void);

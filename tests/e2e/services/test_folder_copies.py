@@ -6,6 +6,7 @@ import contextlib
 import select
 import signal
 import sys
+import time
 import unittest
 
 from support import cell, gateways, metrics, narrow, package, secure, views
@@ -199,6 +200,41 @@ class Gateway(Case):
             self.assertTrue(ready := arrivals.poll(cell.deadline(30)))
             order += [requests[descriptor].wait().expect(200) for descriptor, _ in ready]
         self.assertEqual(sum(request in waiting for request in order[-100:]), 0)
+
+    def test_steady_requests_for_one_folder_succeed_again_after_a_stall(self):
+        """The oldest request always has less time left than a round trip takes."""
+        self.c.set("/f/a", "1", parents=True)
+        gateway = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--deadline", "2s"))
+        self.cell.narrow(10**9, delay_ms=100)
+        pending = []
+        self.addCleanup(lambda: [request.link.close() for request in pending])
+
+        def ask_until(is_wanted):
+            end = time.monotonic() + cell.deadline(15)
+            while time.monotonic() < end:
+                pending.append(gateway.send("GET", "/v1/children/f?wait_ms=30000", If_None_Match='"1"'))
+                time.sleep(0.02)  # the pace of the clients
+                while pending and select.select([pending[0].link.sock], [], [], 0)[0]:
+                    if is_wanted(pending.pop(0).wait().status):
+                        return
+            self.fail("no request got the expected answer")
+
+        with held_back(self.cell, gateway):
+            ask_until(lambda status: status in (503, 504))
+        ask_until(lambda status: status == 200)
+
+    def test_a_request_keeps_its_deadline_if_it_shares_a_call_with_a_later_one(self):
+        gateway = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--deadline", "6s"))
+        target = ["/v1/children/f?wait_ms=30000"]
+        with held_back(self.cell, gateway) as send:
+            (first,) = send(target)
+            time.sleep(0.1)  # the pauses give each request its own deadline
+            (second,) = send(target)
+            time.sleep(5)
+            (third,) = send(target)  # it shares the call that follows the first one's
+            self.addCleanup(third.link.close)
+            self.assertLessEqual({first.wait().status, second.wait().status}, {503, 504})
+            self.assertFalse(select.select([third.link.sock], [], [], 0.1)[0])
 
     def test_unused_copies_are_bounded_and_end(self):
         self.c.set("/f", "")
