@@ -262,6 +262,14 @@ static void answer_failure(struct shared_folder *f, const coord_result *r)
     answer_readers(f, r, SIZE_MAX, is_timeout ? f->call_due_ms : INT64_MAX);
 }
 
+/* A reader can need several calls, and each of them may take the gateway's whole deadline. */
+static void renew_deadlines(struct shared_folder *f)
+{
+    int64_t due_ms = loop_now_ms() + gateway.deadline_ms;
+    for (struct list *at = f->asking.next; at != &f->asking; at = at->next)
+        container_of(at, struct folder_reader, link)->due_ms = due_ms;
+}
+
 static void done(struct cell_call *call, const coord_result *r)
 {
     struct shared_folder *f = container_of(call, struct shared_folder, call);
@@ -283,6 +291,8 @@ static void done(struct cell_call *call, const coord_result *r)
         f->watch = r->watch;
     else if (!is_repeated)
         answer_failure(f, r);
+    if (is_confirmed || r->error == COORD_OK)
+        renew_deadlines(f);
     wakeup_cancel(&f->overdue);
     f->step = STEP_NONE;
     settle(f);

@@ -17,12 +17,12 @@ struct folder_reader {
     struct shared_folder *folder; /* borrowed until folders_leave; NULL if it has not joined */
     struct list link;             /* in the folder's `asking` or `resting` */
     uint64_t asked;               /* the number of its last question; 0 while it rests */
-    int64_t due_ms;               /* the deadline of its oldest open question */
+    int64_t due_ms;               /* when it fails, unless a call of the folder succeeds first */
 };
 
 void folders_join(struct folder_reader *reader, const char *path);
-/* Has `answer` called within the gateway's deadline, after a read that begins later than this call.
- * It is never called inside this function. */
+/* Has `answer` called after a read that begins later than this call, or with a failure. It is never
+ * called inside this function. */
 void folders_ask(struct folder_reader *reader);
 /* Does nothing if the reader has not joined. */
 void folders_leave(struct folder_reader *reader);

@@ -236,6 +236,13 @@ class Gateway(Case):
             self.assertLessEqual({first.wait().status, second.wait().status}, {503, 504})
             self.assertFalse(select.select([third.link.sock], [], [], 0.1)[0])
 
+    def test_the_watch_and_the_read_each_have_the_whole_deadline(self):
+        self.c.set("/f/a", "1", parents=True)
+        gateway = self.enterContext(gateways.Gateway(self.cell, "--no-token", "--deadline", "1500ms"))
+        self.cell.narrow(10**9, delay_ms=400)
+        ask = lambda: gateway.ask("GET", "/v1/children/f?wait_ms=30000", If_None_Match='"1"').status
+        cell.until(lambda: ask() == 200, 10, "a request of two round trips succeeds")
+
     def test_unused_copies_are_bounded_and_end(self):
         self.c.set("/f", "")
         for number in range(300):
