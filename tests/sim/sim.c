@@ -168,14 +168,22 @@ static void heal(struct sim *s)
     fault_heal(s);
 }
 
+/* Returns how long the clients may take after healing. If all of them contend for one lock, they
+ * complete only two calls per round trip: a release and the next grant. */
+static int64_t calls_allowance_ms(const struct swarm *w)
+{
+    return CALLS_MS_MAX + (int64_t)w->calls * w->region_trip_ms / 2;
+}
+
 /* Once they have made the calls that belong to a run, on a sound cell if need be. */
 static void let_clients_finish(struct sim *s)
 {
     if (s->journal.counts[COUNT_CALLS] < s->swarm.calls) {
-        if (s->now_ns - s->phase_began_ns > ms_to_ns(CALLS_MS_MAX))
+        int64_t allowance_ms = calls_allowance_ms(&s->swarm);
+        if (s->now_ns - s->phase_began_ns > ms_to_ns(allowance_ms))
             journal_fail(&s->journal, VERDICT_LIVENESS,
-                         "%d s after healing the clients have made only %" PRIu64 " calls",
-                         CALLS_MS_MAX / 1000, s->journal.counts[COUNT_CALLS]);
+                         "%" PRId64 " s after healing the clients have made only %" PRIu64 " calls",
+                         allowance_ms / 1000, s->journal.counts[COUNT_CALLS]);
         return;
     }
     s->finishing = true;
