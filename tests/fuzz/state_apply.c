@@ -70,6 +70,20 @@ static bool passes(struct slice bytes, const Coord__V1__Command *c)
            state_check_command(c, why, sizeof why) == ERR_OK;
 }
 
+/* A log holds only batches that can be decoded. protobuf-c reads a padded tag of field 0, but not
+ * the short one that it then writes. The check of clients' commands refuses both. */
+static bool decodes_again(const Coord__V1__Command *c)
+{
+    struct buffer packed = BUFFER_INIT;
+
+    coord__v1__command__pack(c, buffer_extend(&packed, coord__v1__command__get_packed_size(c)));
+    Coord__V1__Command *again = coord__v1__command__unpack(NULL, packed.length, packed.data);
+    bool decodes = again != NULL;
+    coord__v1__command__free_unpacked(again, NULL);
+    buffer_release(&packed);
+    return decodes;
+}
+
 static void add(struct lab *l, struct slice bytes, bool checked)
 {
     Coord__V1__Command *c = coord__v1__command__unpack(NULL, bytes.length, bytes.data);
@@ -78,7 +92,7 @@ static void add(struct lab *l, struct slice bytes, bool checked)
 
     if (c == NULL)
         return;
-    if (!checked || passes(bytes, c)) {
+    if (checked ? passes(bytes, c) : decodes_again(c)) {
         batch.commands = list;
         batch.n_commands = 1;
         coord__v1__batch__pack(&batch,
