@@ -13,6 +13,8 @@
 
 #include "coordd/os/pending_io.h"
 #include "coordd/storage/internal.h"
+#include "coordd/storage/joining.h"
+#include "coordd/storage/mark.h"
 #include "coordd/storage/positions_file.h"
 #include "coordd/storage/reserve.h"
 
@@ -59,23 +61,80 @@ static bool matches_any(const char *name, const char *const *patterns)
     return false;
 }
 
-/* Removes the permissions of group and others from an entry, if it has this type. Symbolic links
- * are not followed. */
-static bool restrict_entry(DIR *directory, const char *name, mode_t type)
+/* Removes the permissions of group and others from a file or a directory. Symbolic links are not
+ * followed. An empty file shows nothing, and may be one that root has written for the server. */
+static bool restrict_entry(int directory, const char *name, bool *ret_is_directory)
 {
     const mode_t others = S_IRWXG | S_IRWXO;
     struct stat found;
 
-    if (fstatat(dirfd(directory), name, &found, AT_SYMLINK_NOFOLLOW) != 0)
-        return false;
-    return (found.st_mode & S_IFMT) != type || (found.st_mode & others) == 0 ||
-           fchmodat(dirfd(directory), name, found.st_mode & ALLPERMS & ~others, 0) == 0;
+    if (fstatat(directory, name, &found, AT_SYMLINK_NOFOLLOW) != 0)
+        return errno == ENOENT;
+    *ret_is_directory = S_ISDIR(found.st_mode);
+    return (!S_ISREG(found.st_mode) && !*ret_is_directory) || (found.st_mode & others) == 0 ||
+           fchmodat(directory, name, found.st_mode & ALLPERMS & ~others, 0) == 0 ||
+           (!*ret_is_directory && found.st_size == 0);
+}
+
+/* Restricts an entry, and what it contains down to `depth` further levels. */
+/* NOLINTNEXTLINE(misc-no-recursion): `depth` bounds it */
+static bool restrict_tree(int directory, const char *name, int depth)
+{
+    bool is_directory = false, done = restrict_entry(directory, name, &is_directory);
+
+    if (!done || !is_directory || depth == 0)
+        return done;
+    int fd = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *listing = fd < 0 ? NULL : fdopendir(fd);
+
+    if (listing == NULL)
+        return true; /* others cannot enter it any more */
+    for (const struct dirent *entry; (entry = readdir(listing)) != NULL;)
+        if (entry->d_name[0] != '.')
+            (void)restrict_tree(fd, entry->d_name, depth - 1);
+    (void)closedir(listing);
+    return true;
+}
+
+bool access_restrict_file(const char *path)
+{
+    bool is_directory;
+
+    return restrict_entry(AT_FDCWD, path, &is_directory);
 }
 
 bool access_restrict(const char *directory, char *why, size_t why_bytes)
 {
-    static const char *const own[] = {"log.db*",    "state.db*",    "lock",
-                                      RESERVE_FILE, POSITIONS_FILE, NULL};
+    enum { DEPTH_MAX = 2 }; /* as in epoch.ready/old/log.db */
+    /* The table of files in docs/internals/storage-format.md. */
+    static const char *const own[] = {"log.db*",
+                                      "state.db*",
+                                      "lock",
+                                      RESERVE_FILE,
+                                      POSITIONS_FILE,
+                                      JOINING_FILE,
+                                      "audit.log*",
+                                      "audit-admin.log*",
+                                      "epoch-[0-9]*",
+                                      "epoch.new",
+                                      "epoch.ready",
+                                      "epoch.moving",
+                                      "before-recovery.*",
+                                      "before-removal.*",
+                                      "backup.partial",
+                                      "recovered.backup*",
+                                      MARK_MEMORY,
+                                      MARK_SECURED,
+                                      MARK_NEW_CELL,
+                                      "recovering",
+                                      "seated",
+                                      "large-state",
+                                      "stopped",
+                                      "removed",
+                                      "request",
+                                      "default-cell",
+                                      ".draft-*",
+                                      NULL};
     static const char *const expected[] = {".", "..", "lost+found", "log", "tls", NULL};
     DIR *listing = opendir(directory);
     bool done = true, shared = false;
@@ -87,14 +146,14 @@ bool access_restrict(const char *directory, char *why, size_t why_bytes)
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
         if (!matches_any(entry->d_name, own)) {
             shared |= !matches_any(entry->d_name, expected);
-        } else if (!restrict_entry(listing, entry->d_name, S_IFREG)) {
+        } else if (!restrict_tree(dirfd(listing), entry->d_name, DEPTH_MAX)) {
             (void)store_say_errno(why, why_bytes, "change the mode of", entry->d_name);
             done = false;
         }
     }
     /* A mounted volume often has another owner. The modes of the files are sufficient then. */
     if (!shared)
-        (void)restrict_entry(listing, ".", S_IFDIR);
+        (void)restrict_tree(dirfd(listing), ".", 0);
     (void)closedir(listing);
     return done;
 }

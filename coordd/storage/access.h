@@ -10,10 +10,12 @@
  * are no error. */
 MUST_USE enum store_result access_check(const char *directory, char *why, size_t why_bytes);
 
-/* Removes all permissions of group and others from the databases, including damaged copies, and
- * from the lock, reserve and positions files. It tries the same on the directory unless that holds
+/* Removes all permissions of group and others from each file and folder that a server or an
+ * operator's command makes in the directory. It tries the same on the directory unless that holds
  * an unknown file, which other users may need. Returns false, with `why`, if it could not list the
  * directory or change a file. */
 MUST_USE bool access_restrict(const char *directory, char *why, size_t why_bytes);
+/* The same for one file elsewhere. Sets errno if it fails. */
+bool access_restrict_file(const char *path);
 
 #endif

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "coordd/contract/cell_config.h"
+#include "coordd/storage/access.h"
 
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
 
@@ -40,6 +41,7 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
         (void)snprintf(later, sizeof later, "-e%" PRIu64, epoch);
     hex_encode(own->cell, sizeof own->cell, cell);
     f->dir = dir;
+    f->seat = seat;
     (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell, seat,
                    later);
     (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell, seat,
@@ -139,6 +141,23 @@ bool backup_folder_create(const struct backup_folder *f, char *why)
         return errno == EEXIST || failed("create", f->dir, why);
     (void)snprintf(parent, sizeof parent, "%s/..", f->dir);
     return sync_folder(parent, why);
+}
+
+void backup_folder_restrict(const struct backup_folder *f,
+                            const uint8_t cell[REPLICA_CELL_ID_BYTES])
+{
+    char path[BACKUP_PATH_BYTES + NAME_MAX];
+    struct backup_name name;
+    DIR *listing = opendir(f->dir);
+
+    if (listing == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
+        (void)snprintf(path, sizeof path, "%s/%s", f->dir, entry->d_name);
+        if (backup_name_parse(entry->d_name, cell, &name) && name.seat == f->seat)
+            (void)access_restrict_file(path);
+    }
+    (void)closedir(listing);
 }
 
 uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms)

@@ -19,6 +19,7 @@ enum {
 
 struct backup_folder {
     const char *dir; /* borrowed */
+    uint32_t seat;
     char prefix[BACKUP_PREFIX_BYTES];
     char partial[BACKUP_PATH_BYTES]; /* the path under which the next backup is written */
 };
@@ -35,6 +36,10 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
                         uint32_t seat, uint64_t epoch);
 /* Creates the folder, but not its parents: a missing parent is often a missing mount. */
 MUST_USE bool backup_folder_create(const struct backup_folder *f, char *why);
+/* Removes the permissions of group and others from this seat's backups of all epochs, as far as it
+ * can. */
+void backup_folder_restrict(const struct backup_folder *f,
+                            const uint8_t cell[REPLICA_CELL_ID_BYTES]);
 /* Returns the Unix time in ms of the newest backup that is not later than now_ms, or 0. */
 uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms);
 /* Durably renames f->partial to the backup name for time_ms, and writes the new path to `path`. */

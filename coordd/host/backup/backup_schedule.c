@@ -86,6 +86,7 @@ static void *run(void *context)
     int64_t due_ns = clock_now_ns() + ns_max(every_ns - age_ns, ms_to_ns(START_MS));
 
     (void)unlink(s->folder.partial);
+    backup_folder_restrict(&s->folder, s->feed.host->identity->cell);
     report(s, newest_ms, "");
     while (sleep_until(&s->feed, due_ns)) {
         due_ns = clock_now_ns() + every_ns;
