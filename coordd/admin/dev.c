@@ -26,11 +26,22 @@ enum {
     LOG_TAIL_BYTES = 1024,
 };
 
+/* With TLS, it asks with the member's own certificate. */
+static bool member_serves(const struct dev_cell *c, const struct dev_member *m, const char *cell)
+{
+    static const struct tls_members no_names;
+    char dir[DEV_PATH_BYTES_MAX + 32], why[TLS_WHY_BYTES];
+    (void)snprintf(dir, sizeof dir, "%s/certs/member-%u", c->dir, m->id);
+    struct tls *tls = c->tls ? tls_new(dir, &no_names, m->id, true, why) : NULL;
+    bool serves = probe_serves(m->address, cell, tls, DEV_PROBE_MS);
+    tls_free(tls);
+    return serves;
+}
+
 static bool anybody_serves(const struct dev_cell *c, const char *cell)
 {
     for (uint32_t i = 0; i < c->members_count; i++) {
-        if (dev_may_run(&c->members[i]) &&
-            probe_serves(c->members[i].address, cell, c->tls, DEV_PROBE_MS))
+        if (dev_may_run(&c->members[i]) && member_serves(c, &c->members[i], cell))
             return true;
     }
     return false;

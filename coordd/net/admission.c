@@ -67,7 +67,9 @@ static bool looks_like_member(int fd)
 }
 
 /* Names the user at the other end of a UNIX socket. Returns whether that user needs no
- * certificate. */
+ * certificate. A user id does not show who can read the server's key: a container that shares the
+ * network has its own root. So it makes no operator if TLS is required. A Byzantine cell lets
+ * members ask only for the status. */
 static bool name_local_user(const struct admission *a, int fd, struct connection *c,
                             char who[TLS_NAME_BYTES])
 {
@@ -75,7 +77,8 @@ static bool name_local_user(const struct admission *a, int fd, struct connection
     socklen_t length = sizeof user;
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &user, &length) != 0)
         return false;
-    if (user.uid == 0 || user.uid == geteuid()) {
+    bool needs_key = tls_mode(a->tls) == TLS_REQUIRE && !tls_is_byzantine(a->tls);
+    if (!needs_key && (user.uid == 0 || user.uid == geteuid())) {
         (void)snprintf(who, TLS_NAME_BYTES, "member:%u", a->self);
         c->has_share = false;
         return true;

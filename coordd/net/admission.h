@@ -1,8 +1,8 @@
 /* admission.h - decides who is at the other end of a connection, and whether it is served.
  *
- * A principal gets only a share (tally.h) of a server's connections and calls. Exempt are root and
- * the server's own user on the UNIX socket, members' certificates unless the cell is Byzantine, and
- * `anonymous` at a server without TLS, where it stands for everybody. */
+ * A principal gets only a share (tally.h) of a server's connections and calls. Exempt are members
+ * on the UNIX socket, members' certificates unless the cell is Byzantine, and `anonymous` at a
+ * server without TLS, where it stands for everybody. */
 #ifndef COORD_NET_ADMISSION_H
 #define COORD_NET_ADMISSION_H
 

@@ -105,13 +105,13 @@ static void exchange(const char *text, struct exchange *x)
     freeaddrinfo(all);
 }
 
-bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms)
+bool probe_serves(const char *address, const char *cell, struct tls *tls, uint32_t timeout_ms)
 {
     static char root[] = "/";
     Coord__V1__GetStat stat = COORD__V1__GET_STAT__INIT;
     Coord__V1__Read read = COORD__V1__READ__INIT;
     struct exchange x = {.request = COORD__V1__EXECUTE_REQUEST__INIT, .timeout_ms = timeout_ms};
-    x.local = local;
+    x.tls = tls;
     x.cell_name = cell;
     stat.path = root;
     read.op_case = COORD__V1__READ__OP_STAT;

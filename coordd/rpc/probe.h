@@ -10,9 +10,8 @@
 enum { PROBE_TEXT_BYTES = 512 };
 
 /* Does the server at `address` answer a linearizable read within the time? Only a leader that
- * serves does. `local` asks on its UNIX socket, where its own user needs no certificate.
- * `cell` is a name, or NULL for the server's first cell. */
-bool probe_serves(const char *address, const char *cell, bool local, uint32_t timeout_ms);
+ * serves does. `cell` is a name, or NULL for the server's first cell. `tls` may be NULL. */
+bool probe_serves(const char *address, const char *cell, struct tls *tls, uint32_t timeout_ms);
 
 /* For a Byzantine cell, whose servers answer no such read: does the status on the server's UNIX
  * socket show an open view? With `awaits_level`, false while its feature level is about to rise. */

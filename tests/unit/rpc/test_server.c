@@ -260,8 +260,8 @@ static void test_server__stops_with_a_word_to_its_clients(void)
 
 static void test_server__a_probe_of_nobody_says_no(void)
 {
-    CU_ASSERT_FALSE(probe_serves(bench_address(BENCH_NOBODY), NULL, false, 500));
-    CU_ASSERT_FALSE(probe_serves("nonsense", NULL, false, 500));
+    CU_ASSERT_FALSE(probe_serves(bench_address(BENCH_NOBODY), NULL, NULL, 500));
+    CU_ASSERT_FALSE(probe_serves("nonsense", NULL, NULL, 500));
 }
 
 int main(int argc, char **argv)
