@@ -109,8 +109,10 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_option(&w, "--reserve-mib", "4"); /* small: the members share one disk */
     if (dev_cells_count(c) == 1)              /* the members share the machine's memory */
         add_option(&w, "--state-mib", c->state_mib);
-    if (c->tls)
-        add_option(&w, "--tls", "require");
+    if (c->tls || c->all_addresses)
+        add_option(&w, "--tls", c->tls ? "require" : "off");
+    if (c->tls && !c->kind->byzantine)
+        add_option(&w, "--first-admin", "dev");
     if (c->memory) /* a memory cell does not rely on the link in the member's directory */
         (void)snprintf(tls_dir, sizeof tls_dir, "%s/certs/member-%u", c->dir, m->id);
     else

@@ -14,6 +14,7 @@
 
 #include "coordd/admin/init.h"
 #include "coordd/host/exit_codes.h"
+#include "coordd/host/exposure.h"
 #include "coordd/host/security.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
@@ -164,21 +165,35 @@ static int prepare_directory(const struct join_config *c, const struct join_kind
 {
     char why[SETTINGS_WHY_BYTES], cell[2 * REPLICA_CELL_ID_BYTES + 1];
     struct store_identity own;
-    uint64_t epoch;
-    enum store_result result = store_peek(c->serve.dir, &own, &epoch);
+    struct cell_config list;
+    enum store_result result = store_peek(c->serve.dir, &own, &list);
     if (result == STORE_CORRUPT)
         return COORDD_EXIT_OK; /* it may need its WAL; loading it checks the cell and the id */
     if (result != STORE_OK)
         return kind->create(c, tls, storage, ret_state_bytes);
-    if (own.self == c->token.id && epoch == c->token.epoch &&
+    if (own.self == c->token.id && list.epoch == c->token.epoch &&
         memcmp(own.cell, c->token.cell, sizeof own.cell) == 0)
         return COORDD_EXIT_OK;
     hex_encode(own.cell, sizeof own.cell, cell);
     (void)snprintf(why, sizeof why,
                    "%.256s already holds member %u of cell %s (%s), epoch %" PRIu64, c->serve.dir,
-                   own.self, cell, own.cell_name, epoch);
+                   own.self, cell, own.cell_name, list.epoch);
     return join_fail(COORDD_EXIT_EXISTS, why,
                      "nothing was changed; a new member needs an empty directory");
+}
+
+/* Refuses a server that could not start, before it uses up the token. With --no-serve, another
+ * process will serve the directory, and has its own settings. */
+static int check_exposure(const struct join_config *c)
+{
+    struct exposure e;
+    if (c->only_prepares)
+        return COORDD_EXIT_OK;
+    exposure_read(&c->serve, &e);
+    if (e.address[0] == '\0')
+        (void)snprintf(e.address, sizeof e.address, "%s", c->address);
+    e.is_kind_known = true;
+    return exposure_admit(&c->serve, &e);
 }
 
 int join_prepare(const struct join_config *config, const struct join_kind *kind,
@@ -187,7 +202,9 @@ int join_prepare(const struct join_config *config, const struct join_kind *kind,
     struct tls *tls = NULL;
     struct serve_config serve = config->serve;
     (void)setenv("GRPC_VERBOSITY", "NONE", 0);
-    int status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id,
+    int status = kind->tls != NULL ? COORDD_EXIT_OK : check_exposure(config);
+    if (status == COORDD_EXIT_OK)
+        status = security_load(&serve, serve.seat != 0 ? serve.seat : config->token.id,
                                kind->tls != NULL ? kind->tls : &serve.tls, &tls);
     if (status == COORDD_EXIT_OK)
         status = prepare_directory(config, kind, tls, storage, &serve.join_state_bytes);

@@ -24,6 +24,7 @@ struct new_epoch {
     uint32_t former_seat;             /* the seat of this machine's certificate; 0: unknown */
     bool in_memory;
     bool is_seated;   /* a restore or recovery has found that the cell has seats */
+    bool is_recovery; /* it replaces the files of a member */
     bool is_founding; /* empty seats are founding the cell by themselves */
 
     uint64_t time_s;   /* the next full second of this machine's clock */

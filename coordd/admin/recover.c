@@ -196,7 +196,8 @@ static const char *advise_on_lock(const char *dir, int loan)
 
 int recover_run(const struct epoch_config *config, const struct store_options *storage)
 {
-    struct recovery r = {.next = {.task = "recover", .config = config, .storage = storage}};
+    struct recovery r = {
+        .next = {.task = "recover", .config = config, .storage = storage, .is_recovery = true}};
     owner_enter(config->dir);
     int lock = -1, loan = loan_begin(config->dir);
     enum store_result result =

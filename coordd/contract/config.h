@@ -64,6 +64,7 @@ struct client_certificates {
 /* What the host tells the replica about its connections, certificates, machine and epoch. */
 struct transport_status {
     uint32_t plain_connections;
+    const char *tls_setting; /* constant: off, allow or require; NULL: the settings lack `tls` */
     /* Returns the number of connections that count against the principal's quota here. The result
      * is only displayed. May be NULL. */
     uint32_t (*connections_of)(const void *context, const char *principal);
@@ -101,7 +102,12 @@ struct replica_config {
     /* If set, KeepAlives and all but stale reads wait until a quorum has answered a round that was
      * sent after they arrived. Their answers then do not depend on this machine's clock. */
     bool distrusts_clocks;
-    bool audits_writes;        /* the audit log also gets ordinary writes that succeed */
+    bool audits_writes; /* the audit log also gets ordinary writes that succeed */
+    /* These three are for service/root_list.c, and are unset in a Byzantine cell. `is_new` says
+     * that this member has begun the cell by an init, a founding or a restore, and has required TLS
+     * at each start since. */
+    bool requires_tls, is_new;
+    const char *first_admin;   /* borrowed; NULL or "": nobody */
     uint32_t log_keep_entries; /* applied entries kept in memory for lagging members; 0: default */
     /* The most entries that a member accepts while it has no state to apply them to; 0: default. */
     uint32_t log_unapplied_entries;

@@ -29,7 +29,8 @@ struct replica_view {
     /* True if this member is serving, or if the cell is open and the member follows a leader that
      * has a quorum. */
     bool led;
-    bool has_admitted; /* it has admitted a client since its start */
+    bool has_admitted;     /* it has admitted a client since its start */
+    bool awaits_root_list; /* its state may be a new cell's, before "/" got its access list */
     enum fitness fitness;
     int64_t lease_until_ns; /* own lease as leader, 0 if none */
     uint64_t cell_open;     /* nonzero once it has applied ENTRY_OPEN */

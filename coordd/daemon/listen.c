@@ -35,10 +35,12 @@ static bool prepare(int fd, int family, bool absent)
            (family != AF_INET6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no) == 0);
 }
 
-static void append_address(char list[RPC_ADDRESSES_BYTES], const struct sockaddr *to)
+static void record_address(struct rpc_addresses *all, const struct sockaddr *to, bool absent)
 {
     struct address a = address_of_socket(to);
+    char *list = absent ? all->absent : all->bound;
     size_t length = strlen(list);
+    all->is_beyond_loopback |= !address_is_loopback(&a);
     if (length > 0 && length + 1 < RPC_ADDRESSES_BYTES)
         list[length++] = ',';
     address_format(&a, list + length, RPC_ADDRESSES_BYTES - length);
@@ -57,7 +59,7 @@ static int add(struct listeners *l, const struct sockaddr *to, socklen_t length,
         bind(fd, to, length) == 0 && listen(fd, SOMAXCONN) == 0) {
         l->fds[l->count++] = fd;
         if (to->sa_family != AF_UNIX)
-            append_address(absent ? l->addresses.absent : l->addresses.bound, to);
+            record_address(&l->addresses, to, absent);
         return 0;
     }
     int error = errno;

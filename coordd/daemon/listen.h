@@ -28,6 +28,7 @@ struct rpc_addresses {
     char bound[RPC_ADDRESSES_BYTES];
     char absent[RPC_ADDRESSES_BYTES]; /* bound in advance: no interface had them */
     bool loopback_only;               /* a name other than localhost has only loopback addresses */
+    bool is_beyond_loopback;          /* other machines may reach one of them */
 };
 
 struct listeners {

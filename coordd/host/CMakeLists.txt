@@ -1,7 +1,7 @@
 # One running cell: its replica, its files and its threads.
 add_library(coord_host STATIC
-    audit.c audit_file.c audit_queue.c connection_quotas.c driver.c engine.c exit_codes.c
-    host.c host_epoch.c host_fault.c host_look.c journal.c load.c state_limit.c
+    audit.c audit_file.c audit_queue.c connection_quotas.c driver.c engine.c exit_codes.c exposure.c
+    host.c host_epoch.c host_fault.c host_look.c host_strangers.c journal.c load.c state_limit.c
     positions.c reloader.c saver.c security.c vitals.c watchdog.c backup/backup_download.c
     backup/backup_feed.c backup/backup_folder.c backup/backup_make.c backup/backup_schedule.c
     backup/backups.c)

@@ -23,6 +23,10 @@
 
 struct host;
 
+#define HOST_STRANGER_TEXT                                                                    \
+    "your certificate is that of a server that the cell does not have: set COORD_TLS to the " \
+    "folder of a present member, or of a user"
+
 /* All pointers are borrowed until host_free. */
 struct host_options {
     const struct serve_config *config;
@@ -33,6 +37,9 @@ struct host_options {
     /* Answers a request that is addressed to the process, or returns false if the request is for
      * the cell. May be NULL. */
     bool (*intercept)(void *context, struct rpc *rpc, const struct replica_event *event);
+    /* Returns whether the process knows the seat. The certificate of any other seat is refused. May
+     * be NULL. */
+    bool (*knows_seat)(void *context, uint32_t seat);
     void *context;
 };
 
@@ -64,6 +71,8 @@ bool host_is_linked(const struct host *h, uint32_t id);
 void host_mark_epoch(struct host *h, enum epoch_mark mark);
 /* Returns this member's address in the member list, or "" if it is not listed. */
 const char *host_address(const struct host *h);
+/* True if the host is open, and an entry of its member list has the seat. */
+bool host_lists_seat(const struct host *h, uint32_t seat);
 /* True if a memory cell has removed this member. That is not a fault, so close the host as
  * usual. */
 bool host_is_removed(const struct host *h);

@@ -53,4 +53,11 @@ const char *host_consequence(const struct host *h);
  * thread calls it. */
 void host_go_down(struct host *h);
 
+/* ---- host_strangers.c ---- */
+
+/* Returns whether the principal is a seat that the process does not know. */
+bool host_is_stranger(void *host, const char *principal);
+/* Returns why the sender of a STREAM_MESSAGE is refused as such a seat, or NULL. */
+const char *host_stranger_refusal(struct host *h, const struct replica_event *event);
+
 #endif

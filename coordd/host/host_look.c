@@ -32,6 +32,7 @@ static void report_transport(struct host *h)
 {
     rpc_report_certificates(h->driver.rpc, &h->transport.clients);
     h->transport.plain_connections = port_plain_connections(h->driver.port);
+    h->transport.tls_setting = config_tls_setting(&h->config->tls);
     h->transport.connections_of = port_connections_of;
     h->transport.context = h->driver.port;
     h->transport.machine = vitals_get;

@@ -12,6 +12,7 @@
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
+#include "coordd/storage/mark.h"
 #include "libcoord/base/units.h"
 
 enum { REFUSAL_QUIET_MS = 60000 };
@@ -53,32 +54,21 @@ int security_load(const struct serve_config *config, uint32_t self, const struct
     return COORDD_EXIT_TLS;
 }
 
-static void sync_directory(const char *path)
+/* A server must start on a full disk, so a failure to write a mark is ignored. The next start tries
+ * again. */
+static void put_mark(const char *dir, const char *name, bool is_wanted)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
+    (void)!(is_wanted ? mark_set : mark_clear)(dir, name, NULL, 0);
 }
 
-/* A server must start on a full disk, so a failure to write the mark is ignored. */
-bool security_has_lost_settings(const struct serve_config *config)
+bool security_update_marks(const struct serve_config *config, bool is_first_start)
 {
-    char path[sizeof config->dir + sizeof "/secured"];
-    (void)snprintf(path, sizeof path, "%s/secured", config->dir);
-    if (!config->tls.has_mode)
-        return access(path, F_OK) == 0;
-    if (config->tls.mode != TLS_REQUIRE) {
-        (void)unlink(path);
-        return false;
-    }
-    int fd = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd >= 0) {
-        (void)close(fd);
-        sync_directory(config->dir);
-    }
-    return false;
+    bool is_required = config->tls.mode == TLS_REQUIRE;
+    bool is_new = is_required && (is_first_start || mark_exists(config->dir, MARK_NEW_CELL));
+    if (is_required || (config->tls.has_mode && config->tls.mode == TLS_OFF))
+        put_mark(config->dir, MARK_SECURED, is_required);
+    put_mark(config->dir, MARK_NEW_CELL, is_new);
+    return is_new;
 }
 
 void security_log_refusal(const char *from, const char *who, const char *reason)

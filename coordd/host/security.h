@@ -16,10 +16,10 @@ enum { SECURITY_DIR_BYTES = SETTING_TEXT_BYTES_MAX + sizeof "/tls" };
 /* Writes the path of the TLS folder to `ret`: the setting tls_dir, or its default. */
 void security_dir(const struct serve_config *config, char ret[SECURITY_DIR_BYTES]);
 
-/* Records in the member's directory whether TLS is required. Returns true if TLS was required
- * before, and the settings now lack `tls` altogether, as after a reinstallation. Blocks on the
- * disk. */
-bool security_has_lost_settings(const struct serve_config *config);
+/* Brings the marks (storage/mark.h) of a Paxos member's directory in line with the setting `tls`.
+ * `is_first_start` says that `coordd init` has made the directory, and nobody has served it.
+ * Returns the value for replica_config.is_new. Blocks on the disk. */
+bool security_update_marks(const struct serve_config *config, bool is_first_start);
 
 /* Logs a refused connection, unless one was logged in the last minute. Any thread may call it. */
 void security_log_refusal(const char *from, const char *who, const char *reason);

@@ -1,7 +1,8 @@
 # coordd. All but main() is an archive, so that tests can link it, and so that a
 # test program can put another VFS under SQLite.
 add_library(coord_main STATIC
-    cell.c cell_listing.c coordd_main.c default_cell.c supervisor.c serve.c slow_rounds.c startup.c turns.c)
+    cell.c cell_listing.c check.c coordd_main.c default_cell.c known_seats.c supervisor.c
+    serve.c slow_rounds.c startup.c turns.c)
 target_compile_definitions(coord_main PRIVATE COORD_VERSION="${COORD_VERSION}")
 target_link_libraries(coord_main
     PUBLIC coord_seats

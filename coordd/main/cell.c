@@ -6,8 +6,10 @@
 
 #include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
+#include "coordd/host/host_watch.h"
 #include "coordd/main/cell_listing.h"
 #include "coordd/main/default_cell.h"
+#include "coordd/main/known_seats.h"
 #include "coordd/os/relay.h"
 #include "libcoord/base/check.h"
 
@@ -36,6 +38,7 @@ bool cell_renew(struct process_cell *c)
                                                         .parts = p->parts,
                                                         .ended = cell_ended,
                                                         .intercept = cell_listing_intercept,
+                                                        .knows_seat = known_seats_has,
                                                         .context = p});
     if (host == NULL) {
         LOG_ERROR("thread", log_text("text", "cannot create a thread"));
@@ -98,12 +101,23 @@ void cell_close(struct process_cell *c)
     c->is_closed = host_fault(c->host) == 0;
 }
 
+static void read_exposure(void *cell)
+{
+    struct process_cell *c = cell;
+    exposure_read(c->config, &c->exposure);
+}
+
 void cell_load(struct process_cell *c)
 {
     const struct process *p = c->process;
     if (c->status != COORDD_EXIT_OK || c->wish != CELL_RUN)
         return;
     c->is_closed = false;
+    host_watch(c->host, read_exposure, c);
+    c->status = exposure_admit(c->config, &c->exposure);
+    c->is_closed = c->status != COORDD_EXIT_OK;
+    if (c->is_closed)
+        return;
     if (p->count > 1)
         c->config->neighbours_count = p->count - 1;
     c->config->is_guest = process_is_shared(p) && cell_peek(c) && p->default_name[0] != '\0'

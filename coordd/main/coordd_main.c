@@ -22,11 +22,10 @@
 #include "coordd/byzantine/host/server.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/security.h"
+#include "coordd/main/check.h"
 #include "coordd/main/serve.h"
-#include "coordd/os/say.h"
 #include "coordd/os/text.h"
 #include "coordd/settings/config_cells.h"
-#include "coordd/settings/config_text.h"
 #include "libcoord/base/lookalike.h"
 
 #define EPOCH_OPTIONS                                                                   \
@@ -76,7 +75,10 @@ static const char help_serve[] =
     "    --heartbeat-ms N       heartbeat interval (default: a seventh of the lease)\n"
     "    --rate-ppm N           maximum drift between two clocks (default: 5000)\n"
     "    --trust-clocks 0       confirm every read and KeepAlive with a quorum\n"
-    "    --tls MODE             off (default), allow (TLS and plain) or require\n"
+    "    --tls MODE             require, allow (TLS and plain) or off; only a server on\n"
+    "                           loopback that has no certificates can do without it\n"
+    "    --first-admin NAME     under `require`, the user who administers a new, founded\n"
+    "                           or restored cell without a list on / (default: nobody)\n"
     "    --tls-dir DIR          ca.pem, cert.pem, key.pem, crl.pem (default: DIR/tls)\n"
     "    --tls-members LIST     with your own CA: 1=DNS-NAME,2=DNS-NAME,...\n"
     "    --local-users 1        under `require`, admit local users as uid:N\n"
@@ -101,10 +103,11 @@ static const char help_serve[] =
     "    --log-keep-slots N     log entries kept after they are saved in the state\n";
 
 static const char help_check[] =
-    "coordd check FILE\n"
-    "    Check a file for `serve --config`, and start nothing. Exits with 0 if the\n"
-    "    server accepts its settings, and otherwise names the mistake and exits with 2.\n"
-    "    It opens no certificate, directory or port.\n";
+    "coordd check [FILE] [--dir DIR]...\n"
+    "    Check the settings of `serve`, and start nothing. FILE is that of --config, and\n"
+    "    the other options are those of `serve`. Exits with 0 if the server accepts them,\n"
+    "    and otherwise names the mistake and exits with 2. Give --dir, because a server's\n"
+    "    directory can make `tls` necessary. It changes nothing, also while a server runs.\n";
 
 static const char help_cell[] =
     "coordd cell start|stop|remove --dir DIR\n"
@@ -208,7 +211,7 @@ static int run_serve(int argc, char **argv, const struct host_parts *parts)
 {
     struct config_cells config;
     char why[SETTINGS_WHY_BYTES];
-    if (config_cells_read(argc, argv, &config, why) != ERR_OK)
+    if (config_cells_read(argc, argv, true, &config, why) != ERR_OK)
         return wrong_usage(why);
     log_begin(config.cells[0].log_style);
     int status = serve_run(config.cells, config.count, parts);
@@ -218,21 +221,9 @@ static int run_serve(int argc, char **argv, const struct host_parts *parts)
 
 static int run_check(int argc, char **argv, const struct host_parts *parts)
 {
-    char file[SETTING_TEXT_BYTES_MAX] = "", why[SETTINGS_WHY_BYTES], *text = NULL;
-    const struct setting settings[] = {{.key = "FILE", .kind = SETTING_OPERAND, .value = file},
-                                       {.key = "config", .kind = SETTING_PATH, .value = file}};
+    char why[SETTINGS_WHY_BYTES];
     (void)parts;
-    if (settings_take_arguments(settings, 2, argc, argv, why) != ERR_OK)
-        return wrong_usage(why);
-    if (file[0] == '\0')
-        return wrong_usage("check: the settings file is missing");
-    bool is_valid = settings_read_text(file, &text, why) == ERR_OK &&
-                    config_text_check(file, text, why) == ERR_OK;
-    free(text);
-    if (!is_valid)
-        return wrong_usage(why);
-    say("%s: the settings are valid", file);
-    return COORDD_EXIT_OK;
+    return check_run(argc, argv, why) == ERR_OK ? COORDD_EXIT_OK : wrong_usage(why);
 }
 
 static int run_cell(int argc, char **argv, const struct host_parts *parts)
@@ -323,7 +314,7 @@ static const struct subcommand {
 } subcommands[] = {
     {"init", "create the data directory of a member of a new cell", help_init, run_init},
     {"serve", "run a member of one or several cells", help_serve, run_serve},
-    {"check", "check a settings file", help_check, run_check},
+    {"check", "check the settings of a server", help_check, run_check},
     {"cell", "start, stop or remove one of a server's cells", help_cell, run_cell},
     {"join", "join a running cell, then serve", help_join, run_join},
     {"set-addresses", "correct the addresses in a stopped member", help_set_addresses,

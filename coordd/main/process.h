@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "coordd/admin/cell_files.h"
+#include "coordd/host/exposure.h"
 #include "coordd/seats/seating.h"
 #include "coordd/settings/config_cells.h"
 
@@ -42,6 +43,7 @@ struct process_cell {
     void (*task)(struct process_cell *cell);
     atomic_bool is_done;
     struct store_identity peeked;
+    struct exposure exposure;
     int status;
     bool is_peeked, has_served;
     bool is_closed;                 /* the host is closed or was never loaded, so it can be freed */

@@ -311,7 +311,8 @@ static int open_port(struct process *p, const struct process_cell *first)
     if (result != RPC_OK)
         return fail(result == RPC_GRPC_UNFIT ? "grpc" : "listen", exit_for_rpc(result), why);
     warn_about_addresses(p->listen, port_addresses(p->port));
-    return COORDD_EXIT_OK;
+    return p->tls != NULL ? COORDD_EXIT_OK
+                          : exposure_admit_port(p->config, port_addresses(p->port));
 }
 
 int process_start(struct process *p, uint32_t count)

@@ -203,6 +203,12 @@ static void add_found(void *process)
     c->wish = CELL_REMOVE;
 }
 
+bool supervisor_takes_entry(const struct dirent *entry)
+{
+    return entry->d_name[0] != '.' && entry->d_type != DT_REG &&
+           strcmp(entry->d_name, "lost+found") != 0;
+}
+
 static bool find(struct process *p)
 {
     DIR *listing = opendir(p->cells_dir);
@@ -210,8 +216,7 @@ static bool find(struct process *p)
         return false;
     for (const struct dirent *entry; !p->is_ending && (entry = readdir(listing)) != NULL;) {
         p->found = cell_file_path(p->cells_dir, entry->d_name);
-        if (entry->d_name[0] == '.' || entry->d_type == DT_REG ||
-            strcmp(entry->d_name, "lost+found") == 0 || is_kept(p, p->found.text))
+        if (!supervisor_takes_entry(entry) || is_kept(p, p->found.text))
             continue;
         if (p->port == NULL)
             add_found(p);

@@ -80,6 +80,8 @@ struct rpc_options {
     /* Until rpc_set_founded, refuse links with members that were initialised differently. */
     bool founding;
     rpc_take_refusal *take_refusal; /* of a link; may be NULL */
+    /* Returns whether a member's principal is unknown, and may forward no call. May be NULL. */
+    bool (*is_stranger)(void *context, const char *principal);
     rpc_take_event *take_event;
     rpc_take_note *take_note; /* may be NULL */
     void *context;

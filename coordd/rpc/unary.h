@@ -40,6 +40,7 @@ enum unary_method { UNARY_SEAT, UNARY_EXECUTE, UNARY_METHODS_COUNT };
 struct unary_request {
     struct slice bytes;
     bool of_operator; /* the caller's principal is a member, or TLS is off */
+    uint32_t seat;    /* the one that the caller's certificate names, or 0 */
 };
 
 /* Answers a request by appending to `bytes`. If it returns false, the call is refused with the text

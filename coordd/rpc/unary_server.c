@@ -18,6 +18,7 @@ struct unread {
     grpc_byte_buffer *message; /* owned */
     enum unary_method method;
     bool of_operator;
+    uint32_t seat;
 };
 
 void unary_serve(struct port_cell *cell, enum unary_method method, unary_handler *handler,
@@ -31,7 +32,7 @@ static void take_request(struct rpc_tag *tag, bool ok)
     struct unread *u = container_of(tag, struct unread, tag);
     struct port *port = u->cell->port;
     const struct unary_service *service = &u->cell->services[u->method];
-    struct unary_request request = {.of_operator = u->of_operator};
+    struct unary_request request = {.of_operator = u->of_operator, .seat = u->seat};
     struct buffer answer = BUFFER_INIT;
     if (ok && u->message != NULL && service->handler != NULL && !port->stopping &&
         grpc_byte_buffer_length(u->message) <= REQUEST_BYTES_MAX &&
@@ -45,6 +46,14 @@ static void take_request(struct rpc_tag *tag, bool ok)
     buffer_release(&answer);
     grpc_byte_buffer_destroy(u->message);
     free(u);
+}
+
+static uint32_t seat_of(const struct connection *from)
+{
+    const size_t length = strlen("member:");
+    return strncmp(from->principal, "member:", length) == 0
+               ? (uint32_t)strtoul(from->principal + length, NULL, 10)
+               : 0;
 }
 
 static bool is_operator(const struct port *port, const struct connection *from)
@@ -65,7 +74,8 @@ bool unary_answer(struct port_cell *cell, grpc_call *call, enum unary_method met
                          .cell = cell,
                          .call = call,
                          .method = method,
-                         .of_operator = of_operator};
+                         .of_operator = of_operator,
+                         .seat = seat_of(from)};
     cell->unread_counts[of_operator]++;
     cell->port->calls_out++;
     rpc_start_batch(

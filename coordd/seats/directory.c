@@ -14,6 +14,7 @@
 #include "coordd/admin/new_epoch.h"
 #include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
+#include "coordd/host/exposure.h"
 #include "coordd/host/load.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
@@ -266,7 +267,12 @@ int seat_directory_found(const struct serve_config *config, const struct store_o
         f->backup.rank = SEAT_BACKUP_UNREAD;
         return status;
     }
-    if (!f->only_reads && !seat_backup_is_newer(f->backup, newest_backup_rank(&b)))
+    bool founds = !f->only_reads && !seat_backup_is_newer(f->backup, newest_backup_rank(&b));
+    if (founds && b.file != NULL && acl_any(b.state) && !config->tls.has_mode)
+        (void)snprintf(
+            f->why, sizeof f->why,
+            "the settings lack `tls`, but the backup has access lists; " EXPOSURE_REMEDY);
+    else if (founds)
         status = begin_epoch(config, storage, &b, f);
     f->backup = newest_backup_rank(&b);
     f->fullest = b.fullest;

@@ -2,6 +2,7 @@
 #include "coordd/seats/order.h"
 
 #include "coord/v1/coord.pb-c.h"
+#include "coordd/host/host.h"
 #include "coordd/os/clock.h"
 #include "libcoord/base/units.h"
 
@@ -16,6 +17,7 @@ void order_note_pass(struct order *o, const struct pass *p)
         has_voter |= r->phase == SEAT_VOTER;
     }
     o->seats = has_voter ? SEATS_HAVE_CELL : are_empty ? SEATS_ALL_EMPTY : SEATS_UNKNOWN;
+    o->seating = &p->config->seating;
     if (!are_empty)
         o->taken = ORDER_NONE;
 }
@@ -29,6 +31,7 @@ bool order_take(void *context, const struct unary_request *request, struct buffe
 {
     static char denied[] = "only an operator can found the cell: set COORD_TLS to a folder with a "
                            "member's certificate";
+    static char stranger[] = HOST_STRANGER_TEXT;
     struct order *o = context;
     Coord__V1__Answer a = COORD__V1__ANSWER__INIT;
     Coord__V1__ExecuteRequest *m =
@@ -43,6 +46,9 @@ bool order_take(void *context, const struct unary_request *request, struct buffe
         a.message = denied;
     } else if (o->seats == SEATS_HAVE_CELL) {
         a.status = COORD__V1__STATUS__NODE_EXISTS;
+    } else if (request->seat != 0 && !config_seats_has(o->seating, request->seat)) {
+        a.status = COORD__V1__STATUS__PERMISSION;
+        a.message = stranger;
     } else {
         o->taken = no_wait ? ORDER_FOUND_WITHOUT_WAIT : ORDER_FOUND;
         o->until_ns = clock_now_ns() + ms_to_ns(ORDER_MS);

@@ -10,7 +10,8 @@
 /* The state of an order. A zeroed struct accepts no order. */
 struct order {
     enum { SEATS_UNKNOWN, SEATS_ALL_EMPTY, SEATS_HAVE_CELL } seats;
-    char awaited[RPC_WHY_BYTES]; /* what the seat waits for, as a text for the client */
+    char awaited[RPC_WHY_BYTES];        /* what the seat waits for, as a text for the client */
+    const struct seats_config *seating; /* borrowed; set by the first pass */
     enum seat_order taken;
     int64_t until_ns;
 };

@@ -150,12 +150,12 @@ void seating_peek(struct seating *m)
     struct epoch_poll_entry *own = &m->claim.epoch_poll.own;
     struct store_identity identity;
     struct epoch_facts facts;
-    uint64_t epoch;
-    if (store_peek(m->config.dir, &identity, &epoch) != STORE_OK)
+    struct cell_config list;
+    if (store_peek(m->config.dir, &identity, &list) != STORE_OK)
         return;
-    epoch_file_read(m->config.dir, epoch, &facts);
+    epoch_file_read(m->config.dir, list.epoch, &facts);
     own->incarnation = identity.incarnation;
-    own->report = (struct epoch_report){.number = epoch,
+    own->report = (struct epoch_report){.number = list.epoch,
                                         .stance = STANCE_STOPPED,
                                         .founded = facts.founded,
                                         .served = facts.mark == MARK_SERVED};

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "coordd/service/audit.h"
+#include "coordd/service/root_list.h"
 #include "coordd/state/path.h"
+#include "coordd/state/who.h"
 
 static bool is_path(const char *path)
 {
@@ -20,6 +22,10 @@ bool access_denies(struct service *sv, struct client_stream *s, uint64_t seq, co
     char why[ACL_WHY_BYTES];
     struct acl_verdict v;
 
+    if (root_list_keeps_out(sv, s->principal) && !who_is_operator(slice_of_string(s->principal))) {
+        streams_answer_status(sv, s, seq, true, COORD__V1__STATUS__UNAVAILABLE, ROOT_LIST_WAITS);
+        return true;
+    }
     if (!acl_any(sv->state) || !is_path(path))
         return false;
     v = acl_judge(sv->state, s->principal, slice_of_string(path));

@@ -1,9 +1,11 @@
 /* epoch_wait.c - turns clients away while a new epoch waits for the leases of the earlier one
- * (state/epoch.h), or for its seats. Status and member changes are served meanwhile. */
+ * (state/epoch.h), for its seats, or for its list on / (root_list.c). Status and member changes are
+ * served meanwhile. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "coordd/service/inner.h"
+#include "coordd/service/root_list.h"
 #include "coordd/state/epoch.h"
 
 static uint64_t first_wait_left_ms(struct service *sv)
@@ -32,14 +34,18 @@ bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
     uint64_t left_ms = epoch_wait_left_ms(sv);
     char why[128];
 
-    sv->has_admitted |= left_ms == 0 && cell_awaited_seats(status_members(sv)) == 0;
     if (cell_awaited_seats(status_members(sv)) != 0)
         (void)snprintf(why, sizeof why, EPOCH_WAITS " until all its seats have joined");
     else if (left_ms != 0)
         (void)snprintf(why, sizeof why,
                        EPOCH_WAITS " %" PRIu64 " s more for the leases of the earlier epoch",
                        (left_ms + 999) / 1000);
+    else if (sv->leading && root_list_keeps_out(sv, s->principal))
+        (void)snprintf(why, sizeof why, ROOT_LIST_WAITS);
     else
+        why[0] = '\0';
+    sv->has_admitted |= why[0] == '\0';
+    if (why[0] == '\0')
         return false;
     if (s->kind == REPLICA_STREAM_EXECUTE)
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, why);

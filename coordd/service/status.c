@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "coordd/service/root_list.h"
+
 const char *status_address_of(const struct service *sv, uint32_t member)
 {
     const struct cell_member *m = cell_find(status_members(sv), member);
@@ -63,6 +65,7 @@ void service_view(const struct service *sv, struct service_health health, int64_
     ret->serving = sv->leading && paxos_in_contact(sv->paxos, now_ns);
     ret->lease_until_ns = paxos_lease_until(sv->paxos);
     ret->has_admitted = sv->has_admitted;
+    ret->awaits_root_list = root_list_is_awaited(sv);
     ret->cell_open = paxos_open(sv->paxos);
     ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));
     ret->fitness = ret->quarantined ? FITNESS_NO_STATE : paxos_fitness(sv->paxos, now_ns);

@@ -12,6 +12,7 @@
 #include "coordd/os/text.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/settings/config_cell_file.h"
+#include "coordd/state/who.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
@@ -244,19 +245,33 @@ static enum err complete_backup(struct backup_config *c, char *why)
     return ERR_OK;
 }
 
+static const char *const tls_modes[] = {
+    [TLS_OFF] = "off", [TLS_ALLOW] = "allow", [TLS_REQUIRE] = "require"};
+
+const char *config_tls_setting(const struct tls_config *c)
+{
+    return c->has_mode ? tls_modes[c->mode] : NULL;
+}
+
 static enum err take_tls(const char *mode, const char *members, struct tls_config *c, char *why)
 {
-    static const char *const modes[] = {
-        [TLS_OFF] = "off", [TLS_ALLOW] = "allow", [TLS_REQUIRE] = "require"};
     _Static_assert((int)TLS_WHY_BYTES <= (int)SETTINGS_WHY_BYTES, "`why` is passed on");
     c->has_mode = strcmp(mode, TLS_UNSET) != 0;
     for (enum tls_mode m = TLS_OFF; m <= TLS_REQUIRE; m++) {
-        if (!c->has_mode || strcmp(mode, modes[m]) == 0) {
+        if (!c->has_mode || strcmp(mode, tls_modes[m]) == 0) {
             c->mode = m;
             return tls_members_parse(members, &c->members, why) ? ERR_OK : ERR_INVALID;
         }
     }
     return settings_refuse(why, "tls: expected off, allow or require, not '%.64s'", mode);
+}
+
+static enum err check_first_admin(const char *name, char *why)
+{
+    const char *wrong = name[0] == '\0' ? NULL : who_check(slice_of_string(name));
+    if (wrong == NULL && strpbrk(name, " \t,") != NULL)
+        wrong = "who: expected one name, or a prefix with *";
+    return wrong == NULL ? ERR_OK : settings_refuse(why, "first_admin%s", wrong + strlen("who"));
 }
 
 static enum err check_listen(const char *key, const char *text, char *why)
@@ -271,8 +286,9 @@ static enum err check_listen(const char *key, const char *text, char *why)
 struct reading {
     const struct setting *more; /* further settings */
     size_t more_count;
-    bool shared;             /* the cell is one of several */
-    const char *name, *text; /* if not NULL, a file's text in place of --config and --dir */
+    bool shared; /* the cell is one of several */
+    bool needs_no_dir;
+    const char *name, *text; /* if not NULL, a file's text in place of --config */
 };
 
 static enum err parse_serve(int argc, char **argv, struct reading r, struct serve_config *ret,
@@ -312,6 +328,7 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
         {.key = "tls", .kind = SETTING_TEXT, .in_file = true, .value = tls},
         {.key = "tls_dir", .kind = SETTING_PATH, .in_file = true, .value = c.tls.dir},
         {.key = "tls_members", .kind = SETTING_TEXT, .in_file = true, .value = tls_members},
+        {.key = "first_admin", .kind = SETTING_TEXT, .in_file = true, .value = c.first_admin},
         {"local_users", SETTING_NUMBER, true, &c.tls.local_users, 0, 1},
         {"connections", SETTING_NUMBER, true, &c.connections, 1, CONNECTIONS_MAX},
         {.key = "metrics_listen", .kind = SETTING_TEXT, .in_file = true, .value = c.metrics_listen},
@@ -352,13 +369,13 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
         e = settings_refuse(why, "cells_dir: give it as an option or in --config");
     if (e != ERR_OK)
         return ERR_INVALID;
-    if (c.dir[0] == '\0' && r.text == NULL)
+    if (c.dir[0] == '\0' && !r.needs_no_dir)
         return missing("--dir", why);
     if (complete_backup(&c.backup, why) != ERR_OK || take_audit(audit, &c, why) != ERR_OK ||
         take_log_format(style, &c, why) != ERR_OK ||
-        take_tls(tls, tls_members, &c.tls, why) != ERR_OK)
+        take_tls(tls, tls_members, &c.tls, why) != ERR_OK ||
+        check_first_admin(c.first_admin, why) != ERR_OK)
         return ERR_INVALID;
-    c.tls.has_empty_file = config_has_empty_file(&c, shared);
     c.has_cell = cell[0] != '\0';
     if (c.has_cell && !config_parse_cell(cell, c.cell))
         return wrong_cell(why);
@@ -404,7 +421,13 @@ enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why
 
 enum err config_serve_text(const char *name, const char *text, struct serve_config *ret, char *why)
 {
-    return parse_serve(0, NULL, (struct reading){.name = name, .text = text}, ret, why);
+    const struct reading r = {.needs_no_dir = true, .name = name, .text = text};
+    return parse_serve(0, NULL, r, ret, why);
+}
+
+enum err config_serve_anywhere(int argc, char **argv, struct serve_config *ret, char *why)
+{
+    return parse_serve(argc, argv, (struct reading){.needs_no_dir = true}, ret, why);
 }
 
 enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why)

@@ -29,7 +29,6 @@ struct backup_config {
 struct tls_config {
     enum tls_mode mode;
     bool has_mode;                    /* it is not the default */
-    bool has_empty_file;              /* a settings file that may set the mode is empty */
     char dir[SETTING_TEXT_BYTES_MAX]; /* empty: DIR/tls */
     struct tls_members members;
     uint64_t local_users;
@@ -55,6 +54,7 @@ struct serve_config {
     struct backup_config backup;
     struct seats_config seating;
     struct tls_config tls;
+    char first_admin[SETTING_TEXT_BYTES_MAX];    /* a pattern of state/who.h, or empty */
     char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
     enum log_style log_style;
     uint64_t connections; /* 0: from the machine's memory */
@@ -93,6 +93,8 @@ MUST_USE enum err config_set_addresses(int argc, char **argv, struct init_config
 MUST_USE enum err config_serve(int argc, char **argv, struct serve_config *ret, char *why);
 /* For one of several cells, whose DIR/coordd.conf must leave the process's settings alone. */
 MUST_USE enum err config_serve_shared(int argc, char **argv, struct serve_config *ret, char *why);
+/* Like config_serve, but --dir may be missing. */
+MUST_USE enum err config_serve_anywhere(int argc, char **argv, struct serve_config *ret, char *why);
 /* The text of a --config file alone. `name` is for the error. */
 MUST_USE enum err config_serve_text(const char *name, const char *text, struct serve_config *ret,
                                     char *why);
@@ -100,6 +102,9 @@ MUST_USE enum err config_join(int argc, char **argv, struct join_config *ret, ch
 /* Reads the arguments and the file of a running server again. */
 MUST_USE enum err config_reread(const struct serve_config *config, struct serve_config *ret,
                                 char *why);
+
+/* Returns the value of the setting `tls` as a constant, or NULL if it is missing. */
+const char *config_tls_setting(const struct tls_config *c);
 
 /* A cell name and a HOST:PORT; `what` names the option in the error. */
 MUST_USE enum err config_check_name(const char *what, const char *name, char *why);

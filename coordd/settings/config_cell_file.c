@@ -117,19 +117,6 @@ enum err config_cell_file_take(struct setting *settings, size_t count, struct se
     return settings_take_file(settings, count, path, why);
 }
 
-static bool is_empty_file(const char *path)
-{
-    struct stat about;
-    return stat(path, &about) == 0 && S_ISREG(about.st_mode) && about.st_size == 0;
-}
-
-bool config_has_empty_file(const struct serve_config *c, bool shared)
-{
-    char path[sizeof c->dir + sizeof FILE_NAME];
-    (void)snprintf(path, sizeof path, "%s" FILE_NAME, c->dir);
-    return is_empty_file(c->file) || (!shared && c->has_cell_file && is_empty_file(path));
-}
-
 void config_log_files(const struct serve_config *c)
 {
     char path[sizeof c->dir + sizeof FILE_NAME];

@@ -13,8 +13,5 @@ MUST_USE enum err config_cell_file_take(struct setting *settings, size_t count,
                                         struct serve_config *c, bool shared, char *why);
 /* Logs each file that was read, and the keys that were ignored. */
 void config_log_files(const struct serve_config *c);
-/* Returns true if a file that may set `tls` has no bytes. That is the file of --config, and the
- * cell's own unless it shares its process. */
-bool config_has_empty_file(const struct serve_config *c, bool shared);
 
 #endif

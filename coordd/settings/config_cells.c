@@ -35,7 +35,8 @@ static int words_of_cell(int argc, char **argv, uint32_t cell, char **out)
     return count;
 }
 
-enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char *why)
+enum err config_cells_read(int argc, char **argv, bool needs_dir, struct config_cells *ret,
+                           char *why)
 {
     struct config_cells c = {.count = 0};
     for (int at = 0; at < argc; at++)
@@ -49,8 +50,9 @@ enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char
     for (uint32_t i = 0; i < c.count; i++) {
         char **words = c.words + (size_t)i * (size_t)argc;
         int count = words_of_cell(argc, argv, i, words);
-        enum err e = c.count == 1 ? config_serve(count, words, &c.cells[i], why)
-                                  : config_serve_shared(count, words, &c.cells[i], why);
+        enum err e = c.count > 1 ? config_serve_shared(count, words, &c.cells[i], why)
+                     : needs_dir ? config_serve(count, words, &c.cells[i], why)
+                                 : config_serve_anywhere(count, words, &c.cells[i], why);
         if (e != ERR_OK) {
             config_cells_release(&c);
             return e;

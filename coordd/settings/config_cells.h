@@ -13,8 +13,10 @@ struct config_cells {
 };
 
 /* Parses the arguments like config_serve, once for each --dir. The strings of `argv` stay
- * borrowed. */
-MUST_USE enum err config_cells_read(int argc, char **argv, struct config_cells *ret, char *why);
+ * borrowed. Unless `needs_dir` is set, arguments without --dir give one cell without a directory.
+ */
+MUST_USE enum err config_cells_read(int argc, char **argv, bool needs_dir, struct config_cells *ret,
+                                    char *why);
 void config_cells_release(struct config_cells *c);
 
 /* Returns a copy of the settings that owns its arguments. */

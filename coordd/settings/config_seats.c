@@ -25,6 +25,14 @@ void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_S
     memcpy(rows, all, sizeof all);
 }
 
+bool config_seats_has(const struct seats_config *c, uint32_t seat)
+{
+    for (uint32_t i = 0; i < c->seats_count; i++)
+        if (c->seats[i].id == seat)
+            return true;
+    return false;
+}
+
 static enum err take_founding(const char *text, struct seats_config *c, char *why)
 {
     static const char *const names[] = {

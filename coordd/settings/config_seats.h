@@ -35,4 +35,6 @@ void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_S
 MUST_USE enum err config_seats_take(const struct seats_settings *given, bool shared,
                                     struct serve_config *c, char *why);
 
+bool config_seats_has(const struct seats_config *c, uint32_t seat);
+
 #endif

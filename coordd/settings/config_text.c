@@ -12,9 +12,7 @@ static bool has_one_port_twice(const struct serve_config *c)
            address_parse(c->metrics_listen, &metrics) && address_matches(&port, &metrics);
 }
 
-/* Checks settings against each other. The server itself finds these mistakes only later in its
- * start, because they depend on the cell. */
-static enum err check_together(const struct serve_config *c, char *why)
+enum err config_check_together(const struct serve_config *c, char *why)
 {
     uint32_t lease_ms = c->lease_ms != 0 ? c->lease_ms : PAXOS_LEASE_MS_DEFAULT;
     char name[TLS_NAME_BYTES];
@@ -32,7 +30,7 @@ enum err config_text_check(const char *name, const char *text, char *why)
 {
     struct serve_config config;
     enum err e = config_serve_text(name, text, &config, why);
-    return e == ERR_OK ? check_together(&config, why) : e;
+    return e == ERR_OK ? config_check_together(&config, why) : e;
 }
 
 uint32_t config_text_seat_of(const char *text, const struct address *address)

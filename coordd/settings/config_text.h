@@ -6,6 +6,10 @@
 #include "coordd/daemon/settings.h"
 #include "libcoord/base/address.h"
 
+/* Checks settings against each other. The server itself finds these mistakes only later in its
+ * start, because they depend on the cell. */
+struct serve_config;
+MUST_USE enum err config_check_together(const struct serve_config *c, char *why);
 /* Validates the text of a file for `coordd serve --config`. It does not look at a data directory.
  * `name` is for the error message. */
 MUST_USE enum err config_text_check(const char *name, const char *text, char *why);

@@ -134,6 +134,13 @@ uint64_t state_epoch_wait(const struct state *s)
     return s->epoch != 0 && sessions_find(s, first_number(s)) != NULL ? first_number(s) : 0;
 }
 
+bool state_is_unused(const struct state *s)
+{
+    uint64_t first_revision = s->epoch == 0 ? s->root->instance : first_number(s);
+    return s->sessions_opened == first_number(s) &&
+           s->revision <= first_revision + state_keeps_count(s);
+}
+
 bool state_predates_epoch(const struct state *s, uint64_t number)
 {
     return epoch_is_after(s->epoch, number);

@@ -50,6 +50,8 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
 /* Returns the id of the session whose expiry ends the wait for the earlier epoch's leases, or 0 if
  * the cell does not wait. */
 uint64_t state_epoch_wait(const struct state *s);
+/* True if the state has had no change and no session since the cell or its epoch began. */
+bool state_is_unused(const struct state *s);
 /* True if `number`, a session id or a generation, was issued in an earlier epoch. */
 bool state_predates_epoch(const struct state *s, uint64_t number);
 

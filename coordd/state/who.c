@@ -61,6 +61,14 @@ bool who_is_member(struct slice principal)
     return is_numbered(principal, "member:");
 }
 
+uint32_t who_seat(const char *member)
+{
+    uint32_t seat = 0;
+    for (const char *digit = member + strlen("member:"); *digit != '\0'; digit++)
+        seat = 10 * seat + (uint32_t)(*digit - '0');
+    return seat;
+}
+
 /* operator://x is no operator, because a user's certificate may have that URI. */
 bool who_is_operator(struct slice principal)
 {

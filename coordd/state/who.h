@@ -15,6 +15,8 @@ uint32_t who_rank(struct slice pattern, struct slice principal);
  * quotas on principals do not restrict an operator, but quotas on paths do. */
 bool who_is_operator(struct slice principal);
 bool who_is_member(struct slice principal);
+/* Returns the N of member:N. */
+uint32_t who_seat(const char *member);
 /* True if the principal is authenticated, by a certificate or by the kernel. */
 bool who_is_known(struct slice principal);
 /* True if the principal is authenticated, and is neither member:N nor uid:N. */

@@ -235,7 +235,8 @@ void store_close(struct store *s)
 }
 
 /* An immutable database is read without its WAL, which cannot change what is asked here. */
-enum store_result store_peek(const char *directory, struct store_identity *ret, uint64_t *ret_epoch)
+enum store_result store_peek(const char *directory, struct store_identity *ret,
+                             struct cell_config *ret_list)
 {
     struct store *s = check_calloc(1, sizeof *s);
     struct member_record record;
@@ -254,7 +255,7 @@ enum store_result store_peek(const char *directory, struct store_identity *ret, 
     if (r == STORE_OK) {
         store_record(s, &record);
         *ret = s->identity;
-        *ret_epoch = record.list.epoch;
+        *ret_list = record.list;
     }
     store_close(s);
     return r;

@@ -67,9 +67,10 @@ MUST_USE enum store_result store_initialise_with(const char *directory,
                                                  const struct store_options *options, char *why,
                                                  size_t why_bytes);
 
-/* Reads whose directory it is, without a lock and without changing a file. */
+/* Reads whose directory it is, without a lock and without changing a file. It ignores the WAL, so
+ * the member list may be an earlier one of its epoch. */
 MUST_USE enum store_result store_peek(const char *directory, struct store_identity *ret,
-                                      uint64_t *ret_epoch);
+                                      struct cell_config *ret_list);
 
 /* Replaces the member addresses in a directory that is not open, atomically and durably.
  * STORE_MISMATCH if the ids differ from the stored ones: that would change the quorums. */

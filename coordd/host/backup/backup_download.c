@@ -215,14 +215,20 @@ static void send_answer(const struct backup_download *d, uint64_t stream, struct
 }
 
 /* Refuses a request, and returns true, if the state has access lists and the principal does not
- * administer "/". A backup holds every node and every session's secret, so the right is checked for
- * each piece. */
+ * administer "/", or if the list of "/" is still awaited. A backup holds every node and every
+ * session's secret, so the right is checked for each piece. */
 static bool denies(const struct backup_download *d, uint64_t stream, const char *principal)
 {
     const struct state *state = engine_state(d->feed.host->driver->engine);
     struct acl_verdict v = acl_judge(state, principal, slice_of_string("/"));
     char why[ACL_WHY_BYTES];
+    struct replica_view view;
 
+    engine_view(d->feed.host->driver->engine, clock_now_ns(), &view);
+    if (view.awaits_root_list) {
+        send_answer(d, stream, pack(ERR_UNAVAILABLE, "the cell has not begun to serve", NULL));
+        return true;
+    }
     if (!acl_any(state) || v.right == ACL_NAMED_ADMIN)
         return false;
     acl_explain(v, principal, ACL_NAMED_ADMIN, why);

@@ -124,6 +124,13 @@ void origin_accept(struct rpc *rpc, grpc_call *call, enum replica_stream_kind ki
                                 : "wrong member: the call was forwarded to another one");
         return;
     }
+    /* Not UNAUTHENTICATED: the client is not at fault, and is to try another server. */
+    if (rpc->is_stranger != NULL && rpc->is_stranger(rpc->context, carrier->principal)) {
+        static const char why[] = "the server that forwarded the call is not a member";
+        rpc_tell_refusal(rpc, "forwarded", carrier->principal, why);
+        rpc_refuse_call(rpc, call, GRPC_STATUS_UNAVAILABLE, why);
+        return;
+    }
     const struct origin_key key = {carrier->serial, metadata_number(metadata, "coord-client", 0)};
     struct origin *o = container_of_or_null(avl_find(all, &key, by_key), struct origin, by_key);
     if (o == NULL) {

@@ -80,6 +80,8 @@ typedef struct coord_member_info {
     uint64_t cpu_wait_us; /* how long it waits for a processor, or 0; only from coord_status_get */
     /* Since 0.11. */
     bool enforces_admitted; /* in a Byzantine cell: it admits only the users of its admitted.txt */
+    /* Its setting `tls`: off, allow or require; "" if it has none or does not tell. */
+    char tls_setting[8];
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */

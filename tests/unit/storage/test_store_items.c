@@ -66,7 +66,6 @@ static void test_items__the_directory_has_its_own_application_id_and_takes_a_rec
     struct fixture f;
     struct store_identity peeked;
     struct member_record record = {.level = LEVEL_LATEST};
-    uint64_t epoch;
     char id[4];
     fixture_make(&f);
     struct store *s = start(&f);
@@ -81,7 +80,7 @@ static void test_items__the_directory_has_its_own_application_id_and_takes_a_rec
     store_close(s);
     fixture_read_bytes(&f, "log.db", 68, id, sizeof id);
     CU_ASSERT_EQUAL(memcmp(id, "Corz", sizeof id), 0);
-    CU_ASSERT_EQUAL(store_peek(f.directory, &peeked, &epoch), STORE_OK);
+    CU_ASSERT_EQUAL(store_peek(f.directory, &peeked, &record.list), STORE_OK);
     CU_ASSERT_TRUE(peeked.byzantine);
     fixture_remove(&f);
 }

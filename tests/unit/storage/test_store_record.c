@@ -174,7 +174,7 @@ static void test_store_record__a_joiner_keeps_its_incarnation_only_until_the_log
     struct member_record record = record_of(3, 5);
     struct store_identity own = {.self = 4, .incarnation = 11}, seen;
     char log[FIXTURE_PATH_BYTES];
-    uint64_t epoch = 0;
+    struct cell_config list = {0};
     struct joining j;
     struct fixture f;
     fixture_make(&f);
@@ -185,8 +185,8 @@ static void test_store_record__a_joiner_keeps_its_incarnation_only_until_the_log
     }
     CU_ASSERT_EQUAL(store_initialise_with(f.directory, &own, &record, 0, NULL, NULL, 0), STORE_OK);
     CU_ASSERT_EQUAL(header_version(&f), LEVEL_MEMBERS);
-    CU_ASSERT_EQUAL(store_peek(f.directory, &seen, &epoch), STORE_OK);
-    CU_ASSERT(seen.self == 4 && epoch == 7);
+    CU_ASSERT_EQUAL(store_peek(f.directory, &seen, &list), STORE_OK);
+    CU_ASSERT(seen.self == 4 && list.epoch == 7);
     CU_ASSERT_EQUAL(joining_begin(&j, f.directory, 14, 4096, NULL, 0), STORE_EXISTS);
     store_close(fixture_reopen(&f, NULL));
     fixture_path(&f, "log.db", log);

@@ -109,7 +109,7 @@ static void draft_shared(struct plan *p, const char *name)
             &p->shared,
             "# The settings of all servers. `coordctl setup` copies them into each one's folder.\n"
             "cell = %s\nname = %s\nfounding = never\ntls = require\ntls_dir = /etc/coord\n"
-            "backup_dir = /var/backups/coord\nmetrics_listen = 0.0.0.0:7480\n",
+            "first_admin = admin\nbackup_dir = /var/backups/coord\nmetrics_listen = 0.0.0.0:7480\n",
             digits, name != NULL ? name : "local") > 0);
 }
 

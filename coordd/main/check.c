@@ -1,0 +1,84 @@
+/* check.c - see check.h. */
+#define _GNU_SOURCE
+#include "coordd/main/check.h"
+
+#include <dirent.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "coordd/admin/cell_files.h"
+#include "coordd/host/exposure.h"
+#include "coordd/main/supervisor.h"
+#include "coordd/os/say.h"
+#include "coordd/settings/config_cells.h"
+#include "coordd/settings/config_text.h"
+#include "libcoord/base/check.h"
+
+static enum err check_exposure(const struct serve_config *config, char *why)
+{
+    char reason[SETTINGS_WHY_BYTES];
+    struct exposure e;
+    if (config->dir[0] != '\0' && cell_wish_of(config->dir) != CELL_RUN)
+        return ERR_OK;
+    exposure_read(config, &e);
+    return exposure_refuses(config, &e, reason)
+               ? settings_refuse(why, "%.330s; " EXPOSURE_REMEDY, reason)
+               : ERR_OK;
+}
+
+/* A cell of cells_dir whose own settings are wrong is left out, because the server starts without
+ * it. */
+static enum err check_found_cells(const struct serve_config *first, char *why)
+{
+    DIR *listing = opendir(first->cells_dir);
+    enum err e = ERR_OK;
+    if (listing == NULL)
+        return ERR_OK;
+    for (const struct dirent *entry; e == ERR_OK && (entry = readdir(listing)) != NULL;) {
+        const struct cell_path dir = cell_file_path(first->cells_dir, entry->d_name);
+        struct serve_config *config =
+            supervisor_takes_entry(entry) ? config_cell_read(first, dir.text, why) : NULL;
+        if (config != NULL)
+            e = check_exposure(config, why);
+        config_cell_free(config);
+    }
+    (void)closedir(listing);
+    return e;
+}
+
+static enum err check_cells(const struct config_cells *all, char *why)
+{
+    const struct serve_config *first = all->cells;
+    enum err e = ERR_OK;
+    if (first->file[0] == '\0' && first->dir[0] == '\0')
+        return settings_refuse(why, "check: the settings file is missing");
+    for (const struct serve_config *c = first; e == ERR_OK && c < first + all->count; c++) {
+        e = config_check_together(c, why);
+        if (e == ERR_OK)
+            e = check_exposure(c, why);
+    }
+    if (e == ERR_OK && first->dir[0] != '\0')
+        e = check_found_cells(first, why);
+    if (e == ERR_OK)
+        say("%s: the settings are valid", first->file[0] != '\0' ? first->file : first->dir);
+    return e;
+}
+
+enum err check_run(int argc, char **argv, char *why)
+{
+    static char option[] = "--config";
+    char **words = check_calloc((size_t)argc + 2, sizeof *words);
+    int count = 0;
+    struct config_cells all;
+    if (argc > 0 && argv[0][0] != '-')
+        words[count++] = option;
+    for (int i = 0; i < argc; i++)
+        words[count++] = argv[i];
+    enum err e = config_cells_read(count, words, false, &all, why);
+    if (e == ERR_OK) {
+        e = check_cells(&all, why);
+        config_cells_release(&all);
+    }
+    free(words);
+    return e;
+}

@@ -1,0 +1,12 @@
+/* check.h - `coordd check`: says whether `coordd serve` would accept its settings. It only reads,
+ * so it may run beside a server, and as another user. */
+#ifndef COORD_MAIN_CHECK_H
+#define COORD_MAIN_CHECK_H
+
+#include "libcoord/base/err.h"
+
+/* `argv` has the options of `coordd serve`, and may begin with the file for --config. Prints that
+ * the settings are valid, or returns ERR_INVALID and sets `why` (SETTINGS_WHY_BYTES). */
+MUST_USE enum err check_run(int argc, char **argv, char *why);
+
+#endif
