@@ -159,7 +159,8 @@ V0_8 = Release("0.8", formats=(6,))
 V0_9 = Release("0.9", formats=(6,))
 V0_10 = Release("0.10", formats=(6,))
 V0_11 = Release("0.11", formats=(6,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11)
+V0_12 = Release("0.12", formats=(6,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12)
 LAST = ALL[-1]
 # The tests run the programs of each release that added a feature level, and of the last one. Of the
 # others, they read only the sources and what the programs have stored.
