@@ -4,13 +4,14 @@ release left behind stays what it is.
 
     format-N/    members that died while clients had locks, sessions and ephemeral nodes, and in
                  told.json what the cell said of all that
+                 0.12 also has format-1/, a cell that `level_after = never` has held at its first level
     certs/, cell.backup, app.jsonl    from release 0.2 on: the other files of the last cell
     several/, memory/, byzantine/     from 0.3 on: two cells of one process, the second with a ZooKeeper
                  tree; the backup folder of a memory cell; a Byzantine cell with its backup
     seats/       from 0.4 on: seats on disk with a transient lock, a semaphore and SASL ACLs
     setup/       from 0.5 on: the folders of `coordctl setup`, and the members that ran with them
 
-records.py stores what the release's gateway and scheduled jobs wrote.
+records.py stores what the release's gateway and scheduled jobs wrote, and blocks.py the logs of its Byzantine cells.
 
     tests/e2e/release/make.py VERSION"""
 
@@ -21,6 +22,7 @@ import shutil
 import sys
 import tarfile
 import tempfile
+from collections.abc import Iterator
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -111,8 +113,9 @@ def make(level: int, old: release.Release, folder: str) -> None:
     with contextlib.closing(kind(len(ports), program=old.coordd, port=ports.start)) as own:
         own.options += OPTIONS
         own.init()
-        if level == 2:  # no release founds a cell at level 2, but a recovery raises level 1 to it
+        if level < old.level and level < 3:
             own.options += ("--level-after", "never")
+        if level == 2:  # no release founds a cell at level 2, but a recovery raises level 1 to it
             own.start()
             own.kill_all()
             cell.run([old.coordd, "recover", "--force", "--no-wait", "--dir",
@@ -188,18 +191,25 @@ def make_setup(folder: str) -> None:
         shutil.copytree(own.prod, folder + "/members/prod")
 
 
-def main(version: str) -> None:
-    old, = (known for known in release.ALL if known.version == version)
-    old.build()
-    if cell.BIN != old.bin:  # the fixtures shall run its programs
+@contextlib.contextmanager
+def programs_of(old: release.Release) -> Iterator[None]:
+    """Makes the fixtures run that release's programs. Their certificates do not expire, and their directories can be copied."""
+    if cell.BIN != old.bin:
         os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "COORD_BIN": old.bin})
-    with tempfile.TemporaryDirectory() as tools, tempfile.TemporaryDirectory() as top:
+    with tempfile.TemporaryDirectory() as tools:
         cell.WRITER = tools + "/writer"
         old.compile_c(old.source("tests/e2e/**/writer.c"), cell.WRITER)
         cell.run(["cc", "-shared", "-fPIC", HERE + "/wide_dates.c", HERE + "/no_birth_times.c",
                   "-o", tools + "/dates.so"], check=True)
         os.environ["LD_PRELOAD"] = tools + "/dates.so"
-        for level in old.formats:
+        yield
+
+
+def main(version: str) -> None:
+    old, = (known for known in release.ALL if known.version == version)
+    old.build()
+    with programs_of(old), tempfile.TemporaryDirectory() as top:
+        for level in (1, 6) if old is release.V0_12 else old.formats:
             make(level, old, os.path.join(top, f"format-{level}"))
         if old.level >= 4:
             make_several(top + "/several")

@@ -365,10 +365,10 @@ class HeadersOf010(Headers, unittest.TestCase):
     COUNTS = {"functions": 214, "exit codes": 20}
 
 
-class InterfacesOf011(InterfacesOf03):
-    """It has all symbols, options and metrics of 0.6 to 0.10, because each release passed these tests against the one before."""
-    OLD = release.V0_11
-    COUNTS = {"functions": 219, "commands": 73, "options": 61, "exit codes": 20}
+class InterfacesOf012(InterfacesOf03):
+    """It has all symbols, options and metrics of 0.6 to 0.11, because each release passed these tests against the one before."""
+    OLD = release.V0_12
+    COUNTS = {"functions": 219, "commands": 74, "options": 61, "exit codes": 20}
 
 
 class Programs:
