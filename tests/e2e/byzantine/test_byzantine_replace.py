@@ -49,27 +49,18 @@ class Replace(unittest.TestCase):
         self.assertEqual(holder.wait(LONG_S), 0, holder.complained())
 
     def test_a_machine_is_replaced_while_two_members_run_the_last_release(self):
-        release.V0_3.build()
-        own = self.enterContext(Replacing(program=release.V0_3.coordd))
+        release.LAST.build()
+        own = self.enterContext(Replacing(program=release.LAST.coordd))
         own.program = cell.COORDD
         for server in own.servers[:3]:
             server.stop()
             own.start()
-        own.replace(own.server(1))
-        own.ok("--deadline", f"{LONG_S}s", "put", "/after", "1")
-        self.assertEqual(own.term(), 2)
-
-    def test_a_new_machine_in_a_cell_of_level_5_can_go_back_to_release_0_4(self):
-        release.V0_4.build()
-        own = self.enterContext(Replacing(program=release.V0_4.coordd))
-        cell.until(lambda: own.ok("level").startswith("level 5"), 20, "the five have met")
-        own.program = cell.COORDD
         new = own.replace(own.server(1))
         own.ok("--deadline", f"{LONG_S}s", "put", "/after", "1")
+        self.assertEqual(own.term(), 2)
         self.assertEqual(new.stop(), 0)
-        new.start(*own.options, "--tls-dir", f"{own.top}/key-0", program=release.V0_4.coordd)
-        cell.until(lambda: not new.is_running() or f" {new.pid} " in own.ctl("status").stdout, 30, "it has started")
-        self.assertTrue(new.is_running(), new.said())
+        new.start(*own.options, "--tls-dir", f"{own.top}/key-0", program=release.LAST.coordd)
+        new.wait_started()  # the new machine can go back too
 
     def test_the_liar_is_replaced_and_its_successor_is_needed(self):
         own = self.enterContext(Replacing({2: "equivocate"}))

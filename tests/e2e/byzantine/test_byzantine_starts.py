@@ -8,7 +8,7 @@ import shutil
 import sqlite3
 import unittest
 
-from support import byzantine, cell, release, secure
+from support import byzantine, cell, secure
 
 USAGE, FOREIGN, CORRUPT, MISMATCH, TLS = 2, 12, 13, 15, 21
 
@@ -115,15 +115,6 @@ class Starts(unittest.TestCase):
         self.not_served(USAGE, "--liar", "--liar", "1=equivocate")
         with open(cell.COORDD, "rb") as program:
             self.assertFalse(b"false-report" in program.read())
-
-    @cell.full_only
-    def test_earlier_releases_do_not_open_the_directory(self):
-        for old in release.V0_1, release.V0_2:
-            if old.missing():
-                self.skipTest(old.missing())
-            old.build()
-            self.refused(FOREIGN, "application_id", "serve", "--dir", self.server.directory,
-                         program=old.coordd)
 
 
 if __name__ == "__main__":

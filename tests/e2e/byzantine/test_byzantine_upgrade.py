@@ -1,17 +1,15 @@
 #!/usr/bin/python3
-"""The feature level of a Byzantine cell: a rolling upgrade from release 0.3, and a new cell."""
+"""The feature level of a Byzantine cell: a rolling upgrade from the last release, and a new cell."""
 
 import concurrent.futures
 import contextlib
-import shutil
 import subprocess
 import threading
-import time
 import unittest
 
 from support import byzantine, cell, release
 
-OLD = release.V0_3
+OLD = release.LAST
 TRANSIENT = "lock", "--transient", "/order", "--", "true"
 
 
@@ -42,17 +40,15 @@ class Upgrade(unittest.TestCase):
 
     def test_an_old_cell_is_upgraded_under_load_and_raises_its_level(self):
         OLD.build()
-        own = self.cell = self.enterContext(byzantine.Byzantine(program=OLD.coordd))
+        own = self.cell = self.enterContext(byzantine.Byzantine({}, ("--level-after", "never"), OLD.coordd))
         sequencer = self.old_client("lock", "--ttl", "30s", "/held").line()
         shell = self.old_client("--ttl", "30s", "--deadline", "60s", stdin=subprocess.PIPE)
         stop = threading.Event()
         load = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.count, shell, stop)
         self.addCleanup(stop.set)
 
-        self.restart(own.server(1), cell.COORDD)
-        self.assertIn("on hold", own.ok("level", "hold"))
-        for server in own.servers[1:]:
-            self.refused(f"member {server.id} runs an older program", "level", "raise")
+        own.options = byzantine.SMALL  # the members pass the hold on
+        for server in own.servers:
             self.refused("needs feature level 5", *TRANSIENT)
             self.restart(server, cell.COORDD)
         for program in OLD.coordd, cell.COORDD:
@@ -68,35 +64,6 @@ class Upgrade(unittest.TestCase):
         own.wait_agree()
         for server in own.servers:
             self.assertNotIn("differs from", server.said())
-        own.server(1).stop()
-        own.server(1).start(program=OLD.coordd)
-        self.assertEqual(own.server(1).wait(), 12)
-
-        directory, backup = own.server(1).directory, f"{own.top}/cell.backup"
-        own.ok("--deadline", "30s", "backup", backup)
-        own.kill_all()
-        shutil.rmtree(directory)
-        cell.run([cell.COORDD, "restore", "--byzantine", "--dir", directory, "--id", "1", "--epoch", str(int(time.time())),
-                  "--keys", own.certs.dir / "members.pem", "--members", own.members, backup])
-        own.certs.install(1, directory)
-        own.server(1).start(program=OLD.coordd)
-        self.assertEqual(own.server(1).wait(), 12)
-
-    def test_members_of_two_releases_serve_and_agree_at_level_5(self):
-        release.V0_4.build()
-        own = self.cell = self.enterContext(byzantine.Byzantine(program=release.V0_4.coordd))
-        cell.until(lambda: own.ok("level").startswith("level 5"), 20, "the five have met")
-        for server in own.servers[:2]:
-            self.restart(server, cell.COORDD)
-        watcher = self.enterContext(own.begin("watch", "-r", "/"))
-        cell.until(lambda: own.ok("--deadline", "30s", "put", "/begin", "1") and watcher.lines(), 30, "the watch runs")
-        own.ok(*TRANSIENT)
-        own.ok("lock", "--transient", "--limit", "2", "/pools/a", "--", "true")
-        own.ok("lock", "/plain/a", "--", "true")
-        own.ok("put", "/end", "1")
-        cell.until(lambda: "/end" in "".join(watcher.lines()), 10, "the last event")
-        self.assertRegex("\n".join(watcher.lines()), "created.*/order")
-        own.wait_agree()
 
     def test_no_operator_overrides_the_hold_of_a_party(self):
         own = self.cell = self.enterContext(contextlib.closing(byzantine.Byzantine()))

@@ -65,8 +65,8 @@ class Outvoted(unittest.TestCase):
             self.assertEqual(write_and_list_warnings(), [["3"], ["3"]])
 
     def test_nobody_is_named_in_an_upgrade(self):
-        release.V0_5.build()
-        own = self.cell = self.enterContext(byzantine.Byzantine(program=release.V0_5.coordd))
+        release.LAST.build()
+        own = self.cell = self.enterContext(byzantine.Byzantine(program=release.LAST.coordd))
         own.program = cell.COORDD
         self.start_observer()
         self.observe()

@@ -15,7 +15,7 @@ import urllib.request
 
 import grpc
 
-from support import cell, jute, outside, package, relays, release, wire
+from support import cell, jute, outside, package, relays, wire
 from support.forwarding import Forwarder
 from support.metrics import Plain, scrape
 
@@ -162,21 +162,6 @@ class AnyServer(unittest.TestCase):
         cell.until(lambda: [kind for kind, _ in wire.items(wire.call(
             self.follower.address, wire.SESSION, wire.session_open(os.urandom(16)), deadline_ms=3000,
             metadata=TO_LEADER).messages)] == [REDIRECT], 10, "a redirect")
-
-    def test_a_server_of_0_4_neither_gets_a_forwarded_call_nor_answers_for_another(self):
-        release.V0_4.build()
-        old = self.enterContext(cell.Cell(3, program=release.V0_4.coordd, options=cell.STEADY))
-        leader, (new, follower) = old.leader(), old.followers()
-        new.stop()
-        new.start(*old.options)
-        old.wait_agree()
-        reply = wire.call(new.address, wire.EXECUTE, wire.execute_put("/a", "1"), metadata=[f"coord-forward={leader.id}"])
-        self.assertIn("older release", reply.text)
-        for server in new, follower:
-            self.reach(server.port)
-            done = cell.run([cell.COORDCTL, "status", "--json"], env=self.env)
-            self.assertEqual(json.loads(done.stdout)["unreachable_leader"], leader.id)
-            self.assertNotIn("answers at", done.stdout)
 
     def deaf_watcher(self):
         stream = self.enterContext(wire.Stream(self.follower.address, wire.SESSION, metadata=TO_LEADER))

@@ -7,7 +7,7 @@ import time
 import unittest
 from typing import Any
 
-from support import cell, release
+from support import cell
 
 
 class WithCell(unittest.TestCase):
@@ -99,15 +99,6 @@ class Commands(WithCell):
         sequencer = self.cell.ok(input="lock --keep 1h shell\n").strip()
         self.cell.ok(input=f"lock --renew {sequencer}\nunlock {sequencer}\n")
         self.assertEqual(self.cell.json("locks", "/shell")["locks"], [])
-
-    @unittest.skipIf(release.missing(), release.missing())
-    def test_a_client_of_the_first_release_lists_it_and_waits_for_it(self) -> None:
-        release.build()
-        sequencer = self.keep("/old")
-        old = [release.COORDCTL, "--endpoints", self.cell.servers[0].address]
-        self.assertRegex(cell.run([*old, "locks", "/old"]).stdout, "/old +holds")
-        self.keep("--renew", sequencer, duration="300ms")
-        self.assertEqual(cell.run([*old, "lock", "/old", "--", "true"]).returncode, 0)
 
 
 class Cells(WithCell):

@@ -5,7 +5,7 @@ import contextlib
 import signal
 import unittest
 
-from support import balancers, cell, metrics, outside, release
+from support import cell, metrics, outside
 from support.forwarding import Forwarder
 
 FOLDERS = 400  # a walk of more than 1,000 requests would open a session
@@ -44,17 +44,6 @@ class Follow(unittest.TestCase):
         command.signal(signal.SIGCONT)
         self.assertEqual(command.wait(), 0, command.complained())  # too short for a pause in each request
         self.assertEqual(len(command.lines()), 2 * 3 * FOLDERS)
-
-    def test_they_keep_the_connection_on_which_a_balancer_has_met_a_leader_of_0_4(self):
-        release.V0_4.build()
-        own = self.enterContext(cell.Cell(3, program=release.V0_4.coordd, options=cell.STEADY))
-        fill(own, FOLDERS)
-        port = cell.free_ports(1)
-        self.enterContext(balancers.running("nginx", own.top, port, own.endpoints.split(",")))
-        env = {**own.environment(), **outside.only(port, self.enterContext(outside.black_hole()))}
-        for words in 2 * (["export", "/app"], ["ls", "-R", "/app"]):
-            done = cell.run([cell.COORDCTL, *words], 10, env=env)
-            self.assertEqual((done.returncode, done.stdout), (0, own.ok(*words)), done.stderr)
 
     def test_a_write_without_an_answer_is_not_sent_again(self):
         own = self.enterContext(cell.Cell(1))

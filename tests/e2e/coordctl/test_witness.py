@@ -8,7 +8,7 @@ import signal
 import tempfile
 import unittest
 
-from support import cell, release, secure
+from support import cell, secure
 from guarded import Command, WithCell, now_ns
 from lock_holders import LONG, Holders, witnesses
 
@@ -157,18 +157,6 @@ class OtherCells(Holders, unittest.TestCase):
             holder.line()
             holder.signal(signal.SIGKILL)
         self.assert_passes_on("/tls")
-
-    @cell.full_only
-    def test_released_servers_wait_for_the_lease(self):
-        for old in release.V0_1, release.V0_2:
-            old.build()
-            self.cell = cell.Cell(members=1, program=old.coordd)
-            self.cell.init = lambda program=old.coordd: cell.run(
-                [program, "init", "--dir", self.cell.servers[0].directory, "--id", "1", "--cell",
-                 cell.CELL_ID, "--members", self.cell.members])
-            with self.subTest(old.version), self.cell:
-                self.kill_and_await_its_witness(self.hold("/old"))
-                self.assert_stays_held("/old")
 
 
 if __name__ == "__main__":

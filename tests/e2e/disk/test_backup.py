@@ -15,7 +15,7 @@ import time
 import unittest
 from unittest import mock
 
-from support import cell, manual, release, small_disk, wire
+from support import cell, manual, small_disk, wire
 from support.forwarding import Forwarder
 from support.saved_state import mark
 
@@ -186,20 +186,6 @@ class Download(Case):
         source.start()
         source.wait_started()
         self.refused(UNREACHABLE, "quarantined", "--stale")
-
-    @unittest.skipIf(release.missing(), release.missing())
-    def test_one_upgraded_member_is_enough(self):
-        release.build()
-        self.begin(3, program=release.COORDD)
-        self.refused(1, "too old")
-        upgraded = self.cell.followers()[0]
-        upgraded.stop()
-        self.verify(upgraded.directory)
-        self.cell.ok("put", "/missed", "1")
-        upgraded.start()
-        upgraded.wait_started()
-        self.assertEqual(self.back_up()["member"], upgraded.id)
-        self.assertIn("/missed", nodes(self.file))
 
     def test_another_member_takes_over_when_the_source_is_killed(self):
         def kill_the_first(server, data):

@@ -29,7 +29,6 @@ class Drill(hosts.Hosts):
 
     def setUp(self):
         release.LAST.build()
-        release.V0_5.build()
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         super().setUp()
         self.set_up_last_release()
@@ -39,9 +38,9 @@ class Drill(hosts.Hosts):
                        self.enterContext(traffic.Gateway(self.environment()))]
 
     def set_up_last_release(self):
-        """A machine runs it while it has the file `old`. The operator's old coordctl is that of 0.5.0, which has no `ready`."""
+        """A machine runs it while it has the file `old`."""
         self.program("coordd", f'[ ! -e old ] || exec {release.LAST.coordd} "$@"\nexec {cell.COORDD} "$@"')
-        self.program("coordctl", f'[ ! -e {self.folder}/old ] || exec {release.V0_5.coordctl} "$@"\nexec {cell.COORDCTL} "$@"')
+        self.program("coordctl", f'[ ! -e {self.folder}/old ] || exec {release.LAST.coordctl} "$@"\nexec {cell.COORDCTL} "$@"')
         self.program("apt-get", INSTALL + hosts.APT_GET)
         (self.folder / "previous").mkdir()
         for package in "coordd", "coordctl":

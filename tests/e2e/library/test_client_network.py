@@ -17,9 +17,10 @@ import sys
 import threading
 import time
 import unittest
+from unittest import mock
 
-from support import cell, release, wire
-from support.secure import REQUIRE, Certs
+from support import cell, wire
+from support.secure import REQUIRE, Certs, Secured
 
 ISOLATED = ["unshare", "-rnm", "sh", "-c",
             'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
@@ -104,8 +105,14 @@ class ClientNetwork(unittest.TestCase):
         return lambda *arguments: cell.run([*ISOLATED, cell.COORDCTL, "--endpoints", endpoint, *arguments])
 
     def cell_without_forwarding(self, *options):
-        release.V0_4.build()
-        return self.enterContext(cell.Cell(members=3, program=release.V0_4.coordd, options=(*cell.STEADY, *options)))
+        """Its clients have a certificate that is too large to be forwarded."""
+        own = self.enterContext(contextlib.closing(Secured(3)))
+        own.options = *cell.STEADY, *options, "--tls", "allow"
+        own.init()
+        own.start()
+        own.tls = str(own.certs.custom("large", "DNS:large" + 90 * (",email:a@" + "x" * 200)))
+        self.enterContext(mock.patch.dict(os.environ, COORD_TLS=own.tls))
+        return own
 
     def test_a_client_with_a_round_trip_of_1400_ms_is_served(self):
         own = self.enterContext(cell.Cell(members=1, options=cell.STEADY))
@@ -125,7 +132,8 @@ class ClientNetwork(unittest.TestCase):
         for done in ended:
             self.assertEqual(done.returncode, 69)
             # The first line is coord_error_detail().
-            self.assertIn(wanted + ": connection refused", done.stderr.splitlines()[0])
+            self.assertIn(wanted + (": connection refused" if "step-down" in done.args else f": member {follower.id} cannot forward"),
+                          done.stderr.splitlines()[0])
         done = ctl("status")
         self.assertEqual(done.returncode, 70)
         self.assertIn(wanted, done.stderr)
@@ -140,7 +148,8 @@ class ClientNetwork(unittest.TestCase):
 
     def test_the_brief_wait_behind_a_proxy_does_not_replace_the_reason(self):
         own = self.cell_without_forwarding()
-        leader, endpoint = own.leader(), self.proxy_of(own.followers()[0])
+        leader, follower = own.leader(), own.followers()[0]
+        endpoint = self.proxy_of(follower)
 
         def refuse_and_fall_silent():
             # After 4 s the handshake times out, and that rightly becomes the reason.
@@ -151,7 +160,7 @@ class ClientNetwork(unittest.TestCase):
                     self.assertEqual(client.wait(), 69)
                     self.assertTrue(select.select([silent], [], [], 0)[0], "the client tried again")
                 return client.complained()
-        self.assertIn(f"{leader.address} cannot be reached from here: connection refused",
+        self.assertIn(f"{leader.address} cannot be reached from here: member {follower.id} cannot forward",
                       in_new_network(refuse_and_fall_silent).splitlines()[0])
 
     def test_doctor_tells_a_firewall_from_a_hung_member_if_heartbeats_are_rare(self):

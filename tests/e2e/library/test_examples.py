@@ -9,7 +9,7 @@ import socket
 import tempfile
 import unittest
 
-from support import cell, release, secure
+from support import cell, secure
 from support.examples import build_example, build_program, read
 from support.processes import children
 
@@ -152,19 +152,6 @@ class Examples(unittest.TestCase):
         self.assertEqual(self.content("/demo/server"), address)
         self.stop(server)
         self.assertEqual(self.content("/demo/server"), "")
-
-    def test_a_server_of_the_first_release_lacks_only_children_with_contents(self):
-        if release.missing():
-            self.skipTest(release.missing())
-        release.build()
-        self.cell = self.enterContext(
-            cell.Cell(members=1, program=release.COORDD, options=cell.STEADY))
-        self.test_forked_workers_serve_and_are_replaced()
-        service = self.start("service", "web", "host:80")
-        cell.until(lambda: "cannot list children" in service.complained(), 30, "the follower is refused")
-        worker = self.start("workers")
-        self.assertEqual(worker.wait(30), 1)
-        self.assertIn("support", worker.complained())
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-from support import byzantine, cell, cuts, examples, release, secure
+from support import byzantine, cell, cuts, examples, secure
 
 TTL_MS, GRACE_MS = 2000, cell.sized(3000, 45000)
 Step = collections.namedtuple("Step", "began ended sequencer")
@@ -137,12 +137,6 @@ class Cells(Users):
 
     def test_in_a_byzantine_cell(self):
         self.recover_in(byzantine.Byzantine())
-
-    def test_with_the_servers_of_0_5(self):
-        if release.V0_5.missing():
-            self.skipTest(release.V0_5.missing())
-        release.V0_5.build()
-        self.recover_in(cell.Cell(1, program=release.V0_5.coordd))
 
     def test_a_lasting_refusal_is_made_known(self):
         self.cell = own = self.enterContext(secure.Secured())

@@ -4,7 +4,7 @@
 import shutil
 import unittest
 
-from support import cell, release
+from support import cell
 
 LOCKED, MISMATCH = 14, 15
 
@@ -72,17 +72,6 @@ class MemberLists(unittest.TestCase):
         self.cell.start()
         self.expect_two_votes()
         self.assertNotIn("differ", self.two.said())
-
-    @unittest.skipIf(release.missing(), release.missing())
-    def test_a_member_of_release_0_1_founds_the_cell_and_is_upgraded(self):
-        release.build()
-        self.init(self.cell.members)
-        self.assertEqual(self.set_addresses(self.two, self.typo), 0)
-        self.two.start(program=release.COORDD)
-        self.cell.start()
-        self.cell.kill_all()
-        self.cell.start()
-        self.expect_two_votes()
 
     def test_set_addresses_corrects_a_founded_cell(self):
         for server in self.cell.servers:

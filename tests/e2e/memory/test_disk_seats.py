@@ -5,10 +5,8 @@ import os
 import socket
 import unittest
 
-from support import cell, release
+from support import cell
 from support.memory_cell import DiskCell, grant, says, token
-
-OLD = release.V0_3
 
 
 class Healing(unittest.TestCase):
@@ -86,15 +84,12 @@ class Healing(unittest.TestCase):
                              "--listen", server.address, "--members", c.members.replace("127.0.0.1", "localhost"))
             self.assertEqual([(server.wait(), server.has_started()) for server in old], [(cell.REMOVED, False)] * 2)
 
-    @unittest.skipIf(OLD.missing(), OLD.missing())
     def test_a_cell_from_init_takes_up_seats_in_a_rolling_update(self):
-        OLD.build()
         c = DiskCell(3)
         self.addCleanup(c.close)
         for server in c.servers:
-            cell.run([OLD.coordd, "init", "--dir", server.directory, "--id", str(server.id),
-                      "--cell", c.cell_id, "--name", c.name, "--members", c.members])
-            server.start(program=OLD.coordd)
+            server.init(c.cell_id, c.members, c.name)
+            server.start()
         c.wait_ready()
         c.ok("put", "/kept", "1")
         c.configure(founding="never")
@@ -138,22 +133,6 @@ class Addresses(unittest.TestCase):
             says(server, f"gives seat 3 to {old}")
             c.configure()
             self.assertEqual(c.wait_seated()[3], 5)
-
-    @unittest.skipIf(release.V0_4.missing(), release.V0_4.missing())
-    def test_an_empty_seat_of_0_4_joins_a_new_leader(self):
-        release.V0_4.build()
-        c = DiskCell(3, ("--no-wait", "--level-after", "never"))
-        self.addCleanup(c.close)
-        c.configure()
-        for server in c.servers:
-            server.start(*c.arguments(server.id), program=release.V0_4.coordd)
-        c.wait_seated()
-        for server in c.servers[:2]:
-            server.stop()
-            c.start()
-        c.power_off(c.server(3))
-        c.server(3).start(*c.arguments(3), program=release.V0_4.coordd)
-        self.assertEqual(c.wait_seated()[3], 4)
 
 
 class Founding(unittest.TestCase):

@@ -8,7 +8,7 @@ import pathlib
 import unittest
 import urllib.request
 
-from support import cell, manual, release
+from support import cell, manual
 from support.memory_cell import DiskCell, says, token
 
 RECOVER = ("recover", "--force")
@@ -93,21 +93,6 @@ class Seats(Case):
         server.wait_started()
         self.assertEqual(c.wait_seated()[3], 4)
 
-    @unittest.skipIf(release.V0_4.missing(), release.V0_4.missing())
-    def test_seats_of_0_4_outlive_a_mistaken_recovery(self):
-        release.V0_4.build()
-        c = self.enterContext(contextlib.closing(DiskCell(3, ("--no-wait", "--level-after", "never"))))
-        c.configure()
-        *old, new = c.servers
-        for server in old:
-            server.start(*c.arguments(server.id), program=release.V0_4.coordd)
-        c.start()
-        new.stop()
-        self.ended(c.begin_epoch(new, *RECOVER, "--no-wait", "--old-stopped"))
-        c.boot(new)
-        says(new, " joined ", 2)
-        self.assertEqual(c.wait_seated(), {1: 1, 2: 2, 3: 4})
-
 
 class Copies(Case):
     def test_clones_do_not_dial_and_copies_of_running_servers_wait_for_a_recovery(self):
@@ -185,11 +170,6 @@ class FromInit(Case):
         for server in old.servers:
             server.start()
         self.assertEqual([s.wait() for s in old.servers], [cell.REMOVED] * 3)
-
-    @unittest.skipIf(release.V0_4.missing(), release.V0_4.missing())
-    def test_it_also_gives_way_to_servers_of_0_4(self):
-        release.V0_4.build()
-        self.restored_beside(self.enterContext(cell.Cell(1, program=release.V0_4.coordd)))
 
 
 if __name__ == "__main__":

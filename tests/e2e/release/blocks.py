@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Makes blocks/VERSION.tar.xz: a killed Byzantine cell of that release, with many blocks after its checkpoint.
+"""Makes blocks/VERSION.tar.xz: a killed Byzantine cell of the last release, with many blocks after its checkpoint.
 Such a cell applies a block by the rules of its feature level, so each level needs a log that later releases replay.
 
-    tests/e2e/release/blocks.py VERSION"""
+    tests/e2e/release/blocks.py"""
 
 import contextlib
 import json
@@ -17,14 +17,14 @@ from support import byzantine, cell, release
 import kinds
 import make
 
-# Their meaning depends on the level, and a lower one refuses some of them.
+# Their meaning depends on the level.
 COMMANDS = """
 lock /made/by/lock -- true
 lock --transient /passing/1 -- true
 lock --transient /pinned/1 -- {coordctl} put /pinned/1 content
 lock --transient /parent/1 -- {coordctl} mkdir -p /parent
 lock --transient --limit 2 /passing/pool -- true
-lock --limit 2 /permits -- {coordctl} lock /permits -- {coordctl} lock --try --limit 2 /permits -- true
+lock --limit 2 /permits -- {coordctl} lock /permits -- {coordctl} locks /permits
 lock --wait 20s /pool -- true
 quota set /app nodes=100 lists=2
 acl set / known=admin
@@ -42,12 +42,6 @@ def positions(own: cell.Cell) -> list[list[object]]:
     return [[member["applied"], member["state_hash"]] for member in status["members"]]
 
 
-def play(own: cell.Cell, coordctl: str) -> None:
-    for line in COMMANDS.format(coordctl=coordctl).strip().splitlines():
-        done = cell.run([coordctl, *line.split()], env=own.environment())
-        print(done.returncode, line, done.stderr.strip())
-
-
 def store(old: release.Release, folder: str) -> None:
     with (
         byzantine.Byzantine({}, ("--checkpoint-slots", "30"), port=release.STORED_PORTS["byzantine"].start) as own,
@@ -63,8 +57,8 @@ def store(old: release.Release, folder: str) -> None:
             clients.enter_context(own.begin("lock", "--ttl", "60s", *words)).line()
             for words in (["/held"], ["--limit", "1", "/pool"])
         ]
-        for coordctl in old.coordctl, release.LAST.coordctl:
-            play(own, coordctl)
+        for line in COMMANDS.format(coordctl=old.coordctl).strip().splitlines():
+            own.ok(*line.split())
         told = {"held": held, **kinds.read_cell(own)}
         own.wait_agree()
         told["positions"] = positions(own)
@@ -73,10 +67,9 @@ def store(old: release.Release, folder: str) -> None:
         shutil.copytree(own.tls, folder + "/operator")
 
 
-def main(version: str) -> None:
-    (old,) = (known for known in release.ALL if known.version == version)
-    release.LAST.build()
-    old.build("coordd", "coordctl", "libcoord.so")
+def main() -> None:
+    old = release.LAST
+    old.build()
     with make.programs_of(old), tempfile.TemporaryDirectory() as top:
         store(old, top + "/byzantine")
         with tarfile.open(archive(old), "x:xz") as file:
@@ -84,4 +77,4 @@ def main(version: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main()

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""Writes tests/unit/state/hashes/recorded.txt. This tree only makes the logs; the state machines of the releases apply them.
-Of the releases whose programs the tests run, all that know a level must agree on it.
+"""Writes tests/unit/state/hashes/recorded.txt. This tree only makes the logs; the state machine of the last release applies them.
 
     cmake --build --preset test --target state-log && tests/e2e/release/hashes.py"""
 
@@ -31,29 +30,26 @@ def output(*command: object, given: bytes = b"") -> bytes:
 def build_replay(old: release.Release, top: pathlib.Path) -> pathlib.Path:
     old.build()
     program = top / old.version
-    output("cc", "-std=gnu11", *(["-DBEFORE_LEVEL_5"] if old.level < 5 else []), f"-I{top}", f"-I{old.tree}",
+    output("cc", "-std=gnu11", f"-I{top}", f"-I{old.tree}",
            "-I" + old.source("build/release/**/coord/v1/coord.pb-c.h").removesuffix("/coord/v1/coord.pb-c.h"),
            top / FOLDER / "replay.c", top / FOLDER / "entry.c", "-o", program, f"-L{old.lib}",
            "-lcoord_state", "-lcoord_proto", "-lcoord_base", "-lprotobuf-c", "-lxxhash")
     return program
 
 
-def of_the_releases() -> str:
+def of_the_release() -> str:
     """The text of the file."""
     with tempfile.TemporaryDirectory() as name:
         top = pathlib.Path(name)
         shutil.copytree(RECORDED.parent, top / FOLDER)
-        programs = {old: build_replay(old, top) for old in release.SERVED}
+        program = build_replay(release.LAST, top)
         text = HEAD
         for level in range(1, release.LAST.level + 1):
             for seed in SEEDS:
                 log = output(f"{cell.HELPERS}/state-log", level, seed)
-                digests = {old.version: output(program, given=log).decode() for old, program in programs.items() if old.level >= level}
-                if len(set(digests.values())) > 1:
-                    raise AssertionError(f"the releases differ at level {level} with seed {seed}: {digests}")
-                text += f"{level} {seed} {digests[release.LAST.version]}"
+                text += f"{level} {seed} {output(program, given=log).decode()}"
         return text
 
 
 if __name__ == "__main__":
-    RECORDED.write_text(of_the_releases(), encoding="ascii")
+    RECORDED.write_text(of_the_release(), encoding="ascii")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes VERSION.tar.xz with the programs of that release. It runs once for each release: what a
+"""Makes VERSION.tar.xz with the programs of the last release. It runs once for each release: what a
 release left behind stays what it is.
 
     format-N/    members that died while clients had locks, sessions and ephemeral nodes, and in
@@ -13,7 +13,7 @@ release left behind stays what it is.
 
 records.py stores what the release's gateway and scheduled jobs wrote, and blocks.py the logs of its Byzantine cells.
 
-    tests/e2e/release/make.py VERSION"""
+    tests/e2e/release/make.py"""
 
 import contextlib
 import json
@@ -83,7 +83,7 @@ def restrict(own: secure.Secured) -> None:
     own.ok("lock", "--keep", "720h", "--shared", "/kept/shared")
 
 
-def crash(own: cell.Cell, folder: str) -> None:
+def crash(own: secure.Secured, folder: str) -> None:
     clients = list(hold(own))
     own.wait_in_line("/locks/often")
     cell.until(lambda: own.ctl("stat", "/app/worker").returncode == 0 and len(
@@ -93,11 +93,10 @@ def crash(own: cell.Cell, folder: str) -> None:
     told = {name: own.json(*words) for name, words in TOLD.items()}
     told["nodes"] = told["nodes"]["entries"]
     told["contents"] = {path: own.ok("get", path, "-o", "raw") for path in CONTENTS}
-    if isinstance(own, secure.Secured):
-        told |= {name: own.json(name, "ls") for name in ("acl", "quota", "member")}
-        own.ok("backup", os.path.join(folder, "../cell.backup"))
-        own.ok("export", "/app", os.path.join(folder, "../app.jsonl"))
-        shutil.copytree(own.certs.dir, os.path.join(folder, "../certs"))
+    told |= {name: own.json(name, "ls") for name in ("acl", "quota", "member")}
+    own.ok("backup", os.path.join(folder, "../cell.backup"))
+    own.ok("export", "/app", os.path.join(folder, "../app.jsonl"))
+    shutil.copytree(own.certs.dir, os.path.join(folder, "../certs"))
     own.kill_all()
     for client in clients:
         client.__exit__()
@@ -107,23 +106,11 @@ def crash(own: cell.Cell, folder: str) -> None:
         json.dump(told, file, separators=(",", ":"), ensure_ascii=False)
 
 
-def make(level: int, old: release.Release, folder: str) -> None:
+def make(level: int, folder: str) -> None:
     ports = release.STORED_PORTS[level]
-    kind = secure.Secured if level >= 3 else cell.Cell
-    with contextlib.closing(kind(len(ports), program=old.coordd, port=ports.start)) as own:
-        own.options += OPTIONS
-        own.init()
-        if level < old.level and level < 3:
-            own.options += ("--level-after", "never")
-        if level == 2:  # no release founds a cell at level 2, but a recovery raises level 1 to it
-            own.start()
-            own.kill_all()
-            cell.run([old.coordd, "recover", "--force", "--no-wait", "--dir",
-                      own.servers[0].directory], check=True)
-        own.start()
+    with secure.Secured(len(ports), port=ports.start, options=OPTIONS) as own:
         fill(own)
-        if isinstance(own, secure.Secured):
-            restrict(own)
+        restrict(own)
         os.mkdir(folder)
         crash(own, folder)
 
@@ -150,13 +137,12 @@ def make_memory(folder: str) -> None:
         cell.until(lambda: " info backup " in own.servers[0].said(), 10, "it has made a backup")
 
 
-def make_byzantine(folder: str, old: release.Release) -> None:
+def make_byzantine(folder: str) -> None:
     with byzantine.Byzantine(port=release.STORED_PORTS["byzantine"].start) as own:
         fill(own)
         with own.begin("lock", "--ttl", "60s", "/held") as holder, contextlib.ExitStack() as clients:
             told = {"held": holder.line(), **kinds.read_cell(own)}
-            if old.level >= 5:
-                told["claims"] = kinds.claim(own, clients)
+            told["claims"] = kinds.claim(own, clients)
             own.ok("backup", own.top + "/cell.backup")
             own.kill_all()
         kinds.store(folder, told, members=own)
@@ -205,24 +191,20 @@ def programs_of(old: release.Release) -> Iterator[None]:
         yield
 
 
-def main(version: str) -> None:
-    old, = (known for known in release.ALL if known.version == version)
+def main() -> None:
+    old = release.LAST
     old.build()
     with programs_of(old), tempfile.TemporaryDirectory() as top:
-        for level in (1, 6) if old is release.V0_12 else old.formats:
-            make(level, old, os.path.join(top, f"format-{level}"))
-        if old.level >= 4:
-            make_several(top + "/several")
-            make_memory(top + "/memory")
-            make_byzantine(top + "/byzantine", old)
-        if old.level >= 5:
-            make_seats(top + "/seats")
-        if old.level >= 6:
-            make_setup(top + "/setup")
+        make(old.level, f"{top}/format-{old.level}")
+        make_several(top + "/several")
+        make_memory(top + "/memory")
+        make_byzantine(top + "/byzantine")
+        make_seats(top + "/seats")
+        make_setup(top + "/setup")
         with tarfile.open(old.stored, "x:xz") as archive:
             for name in sorted(os.listdir(top)):
                 archive.add(os.path.join(top, name), name)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main()

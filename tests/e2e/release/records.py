@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Stores what the gateway and the scheduled jobs of a release write, so that the tests need not build its programs.
+"""Stores what the gateway and the scheduled jobs of the last release write, so that later tests need not build its programs.
 It runs once for each release.
 
     gateway/VERSION.tar.xz    from 0.7 on: the state file of a killed gateway, its claims, and the cell that has their locks
     jobs/VERSION.json         from 0.8 on: the record of each kind of call, with the option of coordctl for that call
 
-    tests/e2e/release/records.py VERSION"""
+    tests/e2e/release/records.py"""
 
 import contextlib
 import json
@@ -15,7 +15,6 @@ import signal
 import sys
 import tarfile
 from datetime import UTC, datetime
-from unittest import mock
 
 sys.dont_write_bytecode = True
 from support import cell, gateways, release
@@ -47,7 +46,7 @@ def daily_at(moment: datetime) -> str:
 
 
 def store_gateway(old: release.Release, own: cell.Cell) -> None:
-    with mock.patch.object(cell, "COORDCTL", old.coordctl), gateways.Resuming(own) as gateway:
+    with gateways.Resuming(own) as gateway:
         claims = [gateway.hold(f"/claims/{number}", **kind) for number, kind in enumerate(CLAIMS)]
         own.kill_all()  # before it can see that the gateway has gone
         gateway.stop(signal.SIGKILL)
@@ -62,7 +61,7 @@ def store_gateway(old: release.Release, own: cell.Cell) -> None:
 def store_jobs(old: release.Release, own: cell.Cell) -> None:
     tick = datetime.now(UTC).replace(second=0, microsecond=0)
     once_for = f"--once-for={tick.isoformat()}"
-    options = ["--once-per=1d", once_for, *([] if old is release.V0_8 else [daily_at(tick)])]
+    options = ["--once-per=1d", once_for, daily_at(tick)]
     calls = [("coordctl", option, [old.coordctl, "lock", option, "/job", "--", "true"]) for option in options]
     calls.append(("Python", once_for, [sys.executable, "-B", "-c", PYTHON, "/job", tick.isoformat()]))
     found = []
@@ -80,23 +79,20 @@ def compile_shim(folder: str) -> str:
     return folder + "/shim.so"
 
 
-def main(version: str) -> None:
-    (old,) = (known for known in release.ALL if known.version == version)
-    has_jobs = old is not release.V0_7
-    old.build("coordctl", "coord-gateway", *(["libcoord/python/all"] if has_jobs else []))
-    release.LAST.build()
-    if cell.BIN != release.LAST.bin:  # the cell is of the last release
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "COORD_BIN": release.LAST.bin})
+def main() -> None:
+    old = release.LAST
+    old.build()
+    if cell.BIN != old.bin:  # the fixtures shall run its programs
+        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "COORD_BIN": old.bin})
     port = release.STORED_PORTS["gateway"].start
     with contextlib.closing(cell.Cell(1, port=port)) as own:
         own.options += ("--wal-mib", "1", "--reserve-mib", "0")
         os.environ["LD_PRELOAD"] = compile_shim(own.top)
         own.init()
         own.start()
-        if has_jobs:
-            store_jobs(old, own)
+        store_jobs(old, own)
         store_gateway(old, own)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main()

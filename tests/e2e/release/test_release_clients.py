@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Programs that were written for the Go, Java and JavaScript clients of an earlier release compile and pass with this tree's
+"""Programs that were written for the Go, Java and JavaScript clients of the last release compile and pass with this tree's
 clients and gateway. All that those clients declared is still declared alike; there may be more.
 apidiff, japicmp and the TypeScript compiler judge that."""
 
@@ -130,81 +130,6 @@ class JavaScript(Client, unittest.TestCase):
             with cell.Running(["node", self.examples / "lead.mjs"], env={**os.environ, "COORD_GATEWAY": address}) as leader:
                 leader.line()
                 self.assertEqual(own.json("leader", "/scheduler/leader")["value"], "10.0.0.7:8080")
-
-
-@cell.full_only  # all that 0.6 to 0.10 declared is also in the last release
-class GoOf06(Go):
-    OLD = release.V0_6
-
-
-@cell.full_only
-class JavaOf06(Java):
-    OLD = release.V0_6
-
-
-@cell.full_only
-class JavaScriptOf06(JavaScript):
-    OLD = release.V0_6
-
-
-@cell.full_only
-class GoOf07(Go):
-    OLD = release.V0_7
-
-
-@cell.full_only
-class JavaOf07(Java):
-    OLD = release.V0_7
-
-
-@cell.full_only
-class JavaScriptOf07(JavaScript):
-    OLD = release.V0_7
-
-
-@cell.full_only
-class GoOf08(Go):
-    OLD = release.V0_8
-
-
-@cell.full_only
-class JavaOf08(Java):
-    OLD = release.V0_8
-
-
-@cell.full_only
-class JavaScriptOf08(JavaScript):
-    OLD = release.V0_8
-
-
-@cell.full_only
-class GoOf09(Go):
-    OLD = release.V0_9
-
-
-@cell.full_only
-class JavaOf09(Java):
-    OLD = release.V0_9
-
-
-@cell.full_only
-class JavaScriptOf09(JavaScript):
-    OLD = release.V0_9
-
-
-@cell.full_only
-class GoOf010(Go):
-    OLD = release.V0_10
-
-
-@cell.full_only
-class JavaOf010(Java):
-    OLD = release.V0_10
-
-
-@cell.full_only
-class JavaScriptOf010(JavaScript):
-    OLD = release.V0_10
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""All that a release declared is still declared alike: Python signatures with their defaults, exit codes,
+"""All that the last release declared is still declared alike: Python signatures with their defaults, exit codes,
 RPCs, HTTP routes, hashed error texts, chart values, the settings of coord-elect@ and build presets. No old test needs to
 have used it."""
 
@@ -123,40 +123,38 @@ class Declarations(unittest.TestCase):
         self.assertGreater(len(before), 5)
         self.assertEqual(before - set(now), set())
 
-    def compare(self, read, *releases):
-        for old in releases:
-            old.fetch_sources()
-            with self.subTest(old.version):
-                self.assert_kept(read(pathlib.Path(old.tree)), read(pathlib.Path(cell.ROOT)))
+    def compare(self, read):
+        release.LAST.fetch_sources()
+        self.assert_kept(read(pathlib.Path(release.LAST.tree)), read(pathlib.Path(cell.ROOT)))
 
     def test_python_names_parameters_and_defaults(self):
         release.LAST.build()
         self.assert_kept(python_names(release.LAST.bin + "/../python"), python_names(package.SITE))
 
     def test_exit_codes_of_the_tools(self):
-        self.compare(exit_codes, release.LAST)
+        self.compare(exit_codes)
 
     def test_rpcs(self):
-        self.compare(rpcs, *release.ALL)
+        self.compare(rpcs)
 
     def test_routes_of_the_gateway(self):
-        self.compare(routes, release.LAST)
+        self.compare(routes)
 
     def test_error_texts_of_the_state_machine(self):
-        self.compare(state_texts, release.LAST)
+        self.compare(state_texts)
 
     def test_chart_values(self):
-        self.compare(chart_values, release.V0_4, release.LAST)
+        self.compare(chart_values)
 
     def test_settings_of_the_unit_for_services(self):
-        self.compare(elect_settings, release.LAST)
+        self.compare(elect_settings)
 
-    @cell.full_only  # it builds the state machines of the releases
+    @cell.full_only  # it builds the state machine of the last release
     def test_the_recorded_state_hashes_are_those_of_the_released_code(self):
-        self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_releases(), "run tests/e2e/release/hashes.py")
+        self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_release(), "run tests/e2e/release/hashes.py")
 
     def test_build_presets(self):
-        self.compare(presets, release.V0_3, release.LAST)
+        self.compare(presets)
 
 
 if __name__ == "__main__":

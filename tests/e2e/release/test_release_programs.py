@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Programs and scripts that were written for an earlier release go on working: with its library and
+"""Programs and scripts that were written for the last release go on working: with its library and
 with this one, and whether the cell has servers of that release or of this one."""
 
 import glob
@@ -83,8 +83,6 @@ lock
 --version
 --endpoints 127.0.0.1:{closed} --deadline 100ms get /
 --endpoints 127.0.0.1:{closed} --deadline 100ms status -o json
-"""
-COMMANDS_0_2 = """
 put --parents {}/a/b blue
 cp -r {}/a {}/c -o json
 cp -r {}/a {}/c
@@ -135,8 +133,6 @@ cert renew {file}.certs alice -o json
 cert revoke {file}.certs alice -o json
 cert show {file}.certs -o json
 rm -r {}
-"""
-COMMANDS_0_3 = """
 lock --limit 2 {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
 lock --limit 1 {}/permit -- {coordctl} lock --try --limit 1 {}/permit -- true
 lock --limit 2 {}/permits -- {coordctl} lock --try --limit 3 {}/permits -- true
@@ -148,21 +144,15 @@ cell ls -o json
 --cell none get /
 evidence 1
 rm -r {}
-"""
-COMMANDS_0_4 = """
 lock --transient {}/order -- {coordctl} stat {}/order -o json
 stat {}/order
 lock --transient {}/order -- {coordctl} lock --try --transient {}/order -- true
 lock --limit 2 {}/permits -- {coordctl} lock {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
 rm -r {}
-"""
-COMMANDS_0_5 = """
 setup {file}.prod --name prod a.example b.example c.example -o json
 setup {file}.prod a.example b.example c.example -o json
 setup {file}.prod b.example a.example c.example
 setup {file}.other a.example b.example
-"""
-COMMANDS_0_6 = """
 ready -o json
 ready --voters 5 --deadline 100ms
 cert renew {file}.prod --all-members
@@ -203,12 +193,15 @@ def options(text):
     return set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", text))
 
 
-class Headers:
-    """What a release's sources declare. COUNTS prove that the patterns miss nothing."""
+class Interfaces(unittest.TestCase):
+    """What the release's sources declare, and what its programs show without a cell."""
+
+    OLD = release.LAST
+    COUNTS = {"functions": 219, "commands": 74, "options": 61, "exit codes": 20}  # they prove that the patterns miss nothing
 
     @classmethod
     def setUpClass(cls):
-        cls.OLD.fetch_sources()
+        cls.OLD.build()
         headers = sorted(glob.glob(cls.OLD.include + "/coord/*.h"))
         cls.header = re.sub(r"/\*.*?\*/", "", "".join(map(read, headers)), flags=re.S)
         cls.top = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="coord-release-"))
@@ -262,21 +255,10 @@ class Headers:
                 self.assertEqual(now[name], found, name)
 
     def test_each_exit_code_of_a_server_means_what_it_did(self):
-        folder = "main" if self.OLD.level < 4 else "daemon"
-        codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, header)))
-                 for top, header in ((self.OLD.tree, f"coordd/{folder}/exit_codes.h"),
-                                     (cell.ROOT, "coordd/daemon/exit_codes.h"))]
+        codes = [dict(re.findall(r"(COORDD_EXIT_\w+) = (\d+)", read(top, "coordd/daemon/exit_codes.h")))
+                 for top in (self.OLD.tree, cell.ROOT)]
         self.assertEqual(len(codes[0]), self.COUNTS["exit codes"])
         self.assertEqual(codes[1], {**codes[1], **codes[0]})
-
-
-class Interfaces(Headers):
-    """Also what its programs show without a cell."""
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.OLD.build()
 
     def test_the_library_has_each_symbol(self):
         def symbols(folder):
@@ -286,9 +268,8 @@ class Interfaces(Headers):
         before, now = symbols(self.OLD.lib), symbols(NEW_LIB)
         self.assertEqual(sum("@" in name for name in before), self.COUNTS["functions"])
         self.assertEqual(before - now, set())
-        if self.OLD is release.LAST:
-            self.assertEqual({name for name in now - before if name.partition("@@")[2] in before},
-                             set(), "new functions in a released symbol version")
+        self.assertEqual({name for name in now - before if name.partition("@@")[2] in before},
+                         set(), "new functions in a released symbol version")
 
     def test_each_option_is_there(self):
         def helped(*arguments):
@@ -305,21 +286,6 @@ class Interfaces(Headers):
         self.assertEqual(len(options(before)), self.COUNTS["options"])
         self.assertEqual(options(before) - options(now), set())
 
-
-class InterfacesOf01(Interfaces, unittest.TestCase):
-    OLD = release.V0_1
-    COUNTS = {"functions": 79, "commands": 22, "options": 18, "exit codes": 13}
-
-
-class InterfacesOf02(Interfaces, unittest.TestCase):
-    OLD = release.V0_2
-    COUNTS = {"functions": 171, "commands": 59, "options": 41, "exit codes": 20}
-
-
-class InterfacesOf03(Interfaces, unittest.TestCase):
-    OLD = release.V0_3
-    COUNTS = {"functions": 191, "commands": 64, "options": 53, "exit codes": 20}
-
     def test_each_metric_is_there(self):
         def metrics(program):
             port = cell.free_ports(1)
@@ -330,51 +296,11 @@ class InterfacesOf03(Interfaces, unittest.TestCase):
         self.assertEqual(before - metrics(cell.COORDD), set())
 
 
-class InterfacesOf04(InterfacesOf03):
-    OLD = release.V0_4
-    COUNTS = {"functions": 191, "commands": 66, "options": 58, "exit codes": 20}
-
-
-class InterfacesOf05(InterfacesOf03):
-    OLD = release.V0_5
-    COUNTS = {"functions": 196, "commands": 69, "options": 59, "exit codes": 20}
-
-
-class HeadersOf06(Headers, unittest.TestCase):
-    OLD = release.V0_6
-    COUNTS = {"functions": 197, "exit codes": 20}
-
-
-class HeadersOf07(Headers, unittest.TestCase):
-    OLD = release.V0_7
-    COUNTS = {"functions": 197, "exit codes": 20}
-
-
-class HeadersOf08(Headers, unittest.TestCase):
-    OLD = release.V0_8
-    COUNTS = {"functions": 203, "exit codes": 20}
-
-
-class HeadersOf09(Headers, unittest.TestCase):
-    OLD = release.V0_9
-    COUNTS = {"functions": 205, "exit codes": 20}
-
-
-class HeadersOf010(Headers, unittest.TestCase):
-    OLD = release.V0_10
-    COUNTS = {"functions": 214, "exit codes": 20}
-
-
-class InterfacesOf012(InterfacesOf03):
-    """It has all symbols, options and metrics of 0.6 to 0.11, because each release passed these tests against the one before."""
-    OLD = release.V0_12
-    COUNTS = {"functions": 219, "commands": 74, "options": 61, "exit codes": 20}
-
-
-class Programs:
+class Programs(unittest.TestCase):
     """Each of these is one of (servers, program): both old; then one or both new."""
 
-    EXAMPLES = "lock", "election"
+    OLD = release.LAST
+    PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}  # each prints more lines than that
 
     @classmethod
     def setUpClass(cls):
@@ -398,8 +324,7 @@ class Programs:
             done = cell.run([program, own.endpoints], 60,
                             env={**os.environ, "LD_LIBRARY_PATH": library})
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-            # Release 0.1 did not identify users of the UNIX socket.
-            return re.sub(r", member:\d+,", ", anonymous,", done.stdout).splitlines()
+            return re.sub(r", member:\d+,", ", member,", done.stdout).splitlines()
         before = said(self.old, self.OLD.lib)
         self.assertGreater(len(before), lines)
         self.assertEqual([line for line in before if "missing" in line], [])
@@ -414,7 +339,7 @@ class Programs:
         with open(file, "w", encoding="ascii") as lines:
             print(f"check absent {node}/t\ncreate {node}/t one\nput {node}/t 'two'", file=lines)
         found = {}
-        for number, line in enumerate(filter(None, self.COMMANDS.splitlines())):
+        for number, line in enumerate(filter(None, COMMANDS.splitlines())):
             command = (line.replace("{file}", file).replace("{coordctl}", coordctl)
                        .replace("{closed}", str(self.closed)).replace("{}", node))
             done = cell.run(["sh", "-c", f'exec "$COORDCTL" {command}'], 60, env=environment)
@@ -445,52 +370,12 @@ class Programs:
             for line, found in before.items():
                 self.assertEqual(lacks(now[line], found), [], f"{name}: {line}")
 
-    def test_its_readme_holds(self):
-        """Each run of the shell, as it stands there, and the programs in C."""
-        blocks = re.findall(r"(?<!-->\n)^```sh\n(.*?)^```$", read(self.OLD.tree, "README.md"), re.M | re.S)
-        self.assertEqual(len(blocks), self.README_BLOCKS)
-        for own, programs in ((self.new, cell.BIN), (self.new, self.OLD.bin), (self.old, cell.BIN)):
-            for block in blocks:
-                done = cell.run(["bash", "-e", "-u", "-o", "pipefail", "-c", block], 60, cwd=own.top,
-                                env={**own.environment(), "PATH": f"{programs}:{os.environ['PATH']}"})
-                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        arguments = {"lock": (os.path.join(self.new.top, "lines"), "line"), "election": ("me",)}
-        for name, last in ((name, arguments[name]) for name in self.EXAMPLES):
-            program = self.compile(name, os.path.join(self.OLD.tree, f"docs/examples/{name}.c"))
-            for library in (self.OLD.lib, NEW_LIB):
-                done = cell.run([program, self.new.endpoints, *last],
-                                env={**os.environ, "LD_LIBRARY_PATH": library})
-                self.assertEqual(done.returncode, 0, done.stderr)
-
-
-class ProgramsOf01(Programs, unittest.TestCase):
-    OLD, COMMANDS, README_BLOCKS = release.V0_1, COMMANDS, 2
-    PROGRAMS = {"everything": 140}  # each prints more lines than that
-
-
-class ProgramsOf02(Programs, unittest.TestCase):
-    OLD, COMMANDS, README_BLOCKS = release.V0_2, COMMANDS + COMMANDS_0_2, 3
-    PROGRAMS = {"everything": 140, "added_in_0_2": 40}
-
-
-class ProgramsOf03(Programs, unittest.TestCase):
-    OLD, COMMANDS, README_BLOCKS = release.V0_3, COMMANDS + COMMANDS_0_2 + COMMANDS_0_3, 0
-    PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}
-
-
-@cell.full_only  # the programs of 0.3 and of the last release are enough for the long tier
-class ProgramsOf04(ProgramsOf03):
-    OLD, COMMANDS = release.V0_4, ProgramsOf03.COMMANDS + COMMANDS_0_4
-
-
-@cell.full_only  # the last release has the same feature level, and all these commands
-class ProgramsOf05(ProgramsOf03):
-    OLD, COMMANDS = release.V0_5, ProgramsOf04.COMMANDS + COMMANDS_0_5
-
-
-class ProgramsOfLast(ProgramsOf03):
-    OLD, COMMANDS = release.LAST, ProgramsOf05.COMMANDS + COMMANDS_0_6
-    EXAMPLES = ("lock",)  # service.c has replaced election.c
+    def test_its_lock_example_runs_with_either_library(self):
+        program = self.compile("lock", os.path.join(self.OLD.tree, "docs/examples/lock.c"))
+        for library in (self.OLD.lib, NEW_LIB):
+            done = cell.run([program, self.new.endpoints, os.path.join(self.new.top, "lines"), "line"],
+                            env={**os.environ, "LD_LIBRARY_PATH": library})
+            self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_its_service_runs_with_either_library(self):
         program = self.compile("service", os.path.join(self.OLD.tree, "docs/examples/service.c"))

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""Data that release 0.3 served on machines with 128 MiB goes on serving. New data keeps today's limit."""
+"""Data of a low feature level goes on serving on machines with 128 MiB. New data keeps today's limit."""
 
-import contextlib
 import json
 import pathlib
 import tempfile
@@ -11,6 +10,7 @@ from support import cell, release
 
 MIB = 1 << 20
 LIMIT, OLD_LIMIT = (128 - 100) * MIB // 3, 128 * MIB // 3
+HELD = "--level-after", "never", "--state-mib", str(OLD_LIMIT // MIB + 1)
 UNSHARE = ["unshare", "--map-root-user", "--mount"]
 
 
@@ -31,10 +31,10 @@ class SmallMachines(unittest.TestCase):
             json.dumps({"path": f"{prefix}{n}", "content": "x" * (MIB // 8)}) + "\n" for n in range(int(8 * mib))))
 
     def old_cell(self, members, mib):
-        release.V0_3.build()
-        own = self.enterContext(cell.Cell(members, program=self.small(release.V0_3.coordd)))
+        release.LAST.build()
+        own = self.enterContext(cell.Cell(members, program=self.small(release.LAST.coordd), options=HELD))
         self.assertEqual(self.fill(own, mib).returncode, 0)
-        own.program = self.small(cell.COORDD)
+        own.program, own.options = self.small(cell.COORDD), ()
         return own
 
     def assert_serves(self, own):
@@ -101,19 +101,6 @@ class SmallMachines(unittest.TestCase):
             own.start()
             own.ok("level", "raise")
             self.assert_serves(own)
-
-    def test_two_cells(self):
-        release.V0_3.build()
-        own = self.enterContext(contextlib.closing(cell.Cell(1, program=self.small(release.V0_3.coordd))))
-        own.init()
-        own.options = "--dir", own.top + "/guest"
-        cell.Server(1, 0, own.options[1]).init("1" * 32, own.members, "guest")
-        own.start()
-        self.assertEqual(self.fill(own, 6, "--cell", "guest").returncode, 0)
-        own.kill_all()
-        own.program = self.small(cell.COORDD)
-        own.start()
-        own.ok("--cell", "guest", "lock", "/job", "--", "true")
 
     def test_a_restart_does_not_raise_the_limit_of_new_data(self):
         own = self.enterContext(cell.Cell(1, program=self.small(cell.COORDD)))

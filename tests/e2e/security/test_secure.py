@@ -7,13 +7,13 @@ import pathlib
 import shutil
 import unittest
 
-from support import cell, manual, release
+from support import cell, manual
 from support.secure import REQUIRE, Certs, Secured, openssl
 
 
-def answer_to_plain(port: int, program: str = cell.COORDCTL) -> str:
+def answer_to_plain(port: int) -> str:
     """A mapped address avoids the UNIX socket, where this user is an operator."""
-    return str(cell.run([program, "--endpoints", f"[::ffff:127.0.0.1]:{port}", "--deadline", "1s",
+    return str(cell.run([cell.COORDCTL, "--endpoints", f"[::ffff:127.0.0.1]:{port}", "--deadline", "1s",
                          "stat", "/"]).stderr)
 
 
@@ -151,18 +151,12 @@ class Migration(unittest.TestCase):
         writer.end()
         self.assertEqual(own.missing(prefix, writer.acknowledged()), set())
 
-    @unittest.skipIf(release.missing(), release.missing())
-    def test_a_cell_of_the_first_release_is_closed_under_load(self) -> None:
-        release.build()
+    def test_an_open_cell_is_closed_under_load(self) -> None:
         own = self.enterContext(contextlib.closing(Secured(3)))
-        operator, own.tls, own.program, own.options = own.tls, "", release.COORDD, ()
-        for server in own.servers:
-            cell.run([release.COORDD, "init", "--dir", server.directory, "--id", str(server.id),
-                      "--cell", own.cell_id, "--name", own.name, "--members", own.members], check=True)
-            own.certs.install(server.id, server.directory)
+        operator, own.tls, own.options = own.tls, "", ("--tls", "off")
+        own.init()
         own.start()
-        with cell.Writer(own, "/open") as writer, cell.Running(
-                [release.COORDCTL, "lock", "/old", "--ttl=60s", "-o", "raw"], env=own.environment()) as old:
+        with cell.Writer(own, "/open") as writer, own.begin("lock", "/old", "--ttl=60s", "-o", "raw") as old:
             sequencer = old.line()
             self.roll(own, "allow", writer)
             self.finish(own, writer, "/open")
@@ -171,12 +165,10 @@ class Migration(unittest.TestCase):
         with cell.Writer(own, "/closed") as writer:
             writer.line()
             self.roll(own, "require", writer)
-            cell.until(lambda: own.ctl("--tls-dir", operator, "level", "raise").returncode == 0,
-                       20, "the level rises")
             own.ok("--tls-dir", operator, "acl", "set", "/", "known=write")
             self.finish(own, writer, "/closed")
         cell.until(lambda: "this cell wants TLS: set COORD_TLS" in answer_to_plain(
-            own.servers[0].port, release.COORDCTL), 10, "an old client is told what to do")
+            own.servers[0].port), 10, "a plain client is told what to do")
 
 
 class Manual(manual.Page):

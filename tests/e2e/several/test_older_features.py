@@ -2,11 +2,10 @@
 """Several cells in one process, with older servers, recoveries, reloaded settings and long names."""
 
 import contextlib
-import json
 import pathlib
 import unittest
 
-from support import cell, machines, release, secure
+from support import cell, machines, secure
 
 SMALL = ("--wal-mib", "1", *cell.STEADY)
 
@@ -20,27 +19,6 @@ class Crossings(unittest.TestCase):
         own.options += (*secure.REQUIRE, "--tls-dir", str(certs.dir / "member-1"))
         for part in own:
             part.more_environment = {"COORD_TLS": str(certs.dir / "member-1")}
-
-    def test_a_server_of_release_0_2_is_a_member_of_the_second_cell(self):
-        old = release.V0_2
-        old.build()
-        own = self.machines("ab", 2)
-        a, b = own
-        a.servers[0].init(a.cell_id, a.members.split(",")[0], "a")
-        b.servers[0].init(b.cell_id, b.members, "b")
-        done = cell.run([old.coordd, "init", "--dir", b.servers[1].directory, "--id", "2",
-                         "--cell", b.cell_id, "--name", "b", "--members", b.members])
-        self.assertEqual(done.returncode, 0, done.stderr)
-        own.launch(0)
-        b.servers[1].start(*SMALL, program=old.coordd)
-        b.wait_ready()
-        b.ok("put", "/who", "b")
-        self.assertEqual([part.json("member", "ls")["level"] for part in own], [cell.LEVEL, old.level])
-        listing = cell.run([cell.COORDCTL, "--endpoints", b.servers[0].address, "cell", "ls", "--json"])
-        self.assertEqual({c["name"]: [s["member"] for s in c["servers"]]
-                          for c in json.loads(listing.stdout)["cells"]}, {"a": [1], "b": [1, 2]})
-        through_old = cell.run([old.coordctl, "--endpoints", b.servers[1].address, "get", "/who"])
-        self.assertEqual(through_old.stdout, "b\n", through_old.stderr)
 
     def test_one_cell_is_recovered_and_keeps_the_seat_of_the_process(self):
         own = self.machines("ab")

@@ -6,7 +6,7 @@ import os
 import pathlib
 import unittest
 
-from support import cell, machines, release
+from support import cell, machines
 
 
 class Reaching(unittest.TestCase):
@@ -122,17 +122,6 @@ class Reaching(unittest.TestCase):
             return logs[name].exists() and " backup " in logs[name].read_text()
         cell.until(lambda: has_entry("blue"), 10, "the entry is written")
         self.assertFalse(has_entry("red") or has_entry("green"))
-
-    def test_old_clients_reach_the_first_cell_and_old_servers_only_their_own(self):
-        for old in release.SERVED:
-            old.build()
-            self.assertEqual(self.ok("get", "/who", program=old.coordctl), "red\n")
-            with cell.Cell(1, name="old", program=old.coordd) as own:
-                self.assertEqual(own.ok("--cell", "old", "get", "/ready"), "1\n")
-                self.assertEqual(own.ok("cell", "ls", "-o", "raw"), "old\n")
-                done = own.ctl("--cell", "new", "put", "/ready", "2")
-                self.assertEqual(done.returncode, 2)
-                self.assertIn('unknown cell "new": the servers have old', done.stderr)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,8 @@
 #!/usr/bin/env python3
-"""The programs of earlier releases: built from this repository's own history, and kept in
-build/releases.
+"""The releases. The tests open what each of them has stored, which is in tests/e2e/release. They run only the programs of
+the last one, which are built from this repository's own history and kept in build/releases.
 
-    tests/e2e/support/release.py [VERSION...]    builds them, if they are not there; says where they are
-
-Without a version, it builds the releases whose programs the tests run.
-
-Data that they stored is in tests/e2e/release, for clones whose history does not reach back."""
+    tests/e2e/support/release.py    builds them, if they are not there; says where they are"""
 
 import contextlib
 import fcntl
@@ -66,7 +62,7 @@ class Release:
     def missing(self) -> str:
         """Why the programs cannot be had here; "" if they can. In CI, a lack of history ends the test program."""
         if os.environ.get("COORD_TEST_TIER") == "first":
-            return "`tests/run long` builds the earlier releases"
+            return "`tests/run long` builds the last release"
         if os.path.exists(self._built):
             return ""
         lack = self._lack_of_history()
@@ -162,25 +158,16 @@ V0_11 = Release("0.11", formats=(6,))
 V0_12 = Release("0.12", formats=(6,))
 ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12)
 LAST = ALL[-1]
-# The tests run the programs of each release that added a feature level, and of the last one. Of the
-# others, they read only the sources and what the programs have stored.
-SERVED = (V0_1, V0_2, V0_3, V0_4, V0_5, LAST)
-
-# Tests that need just one old program take the oldest.
-COORDD, COORDCTL = V0_1.coordd, V0_1.coordctl
-missing, build = V0_1.missing, V0_1.build
 
 
-def main(versions: list[str]) -> None:
-    known = {old.version: old for old in ALL}
-    if not known.keys() >= set(versions):
-        sys.exit(f"usage: release.py [VERSION...], where a VERSION is one of {', '.join(known)}")
-    for old in [known[version] for version in versions] or SERVED:
-        if old.missing():
-            print(f"skipped: release {old.version}:", old.missing())
-        else:
-            old.build()
-            print(old.bin)
+def main() -> None:
+    if sys.argv[1:]:
+        sys.exit(__doc__)
+    if LAST.missing():
+        print(f"skipped: release {LAST.version}:", LAST.missing())
+    else:
+        LAST.build()
+        print(LAST.bin)
 
 
 def unpack(test, old, path=None):
@@ -192,4 +179,4 @@ def unpack(test, old, path=None):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main()

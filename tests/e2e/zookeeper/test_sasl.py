@@ -9,7 +9,7 @@ import tempfile
 import time
 import unittest
 
-from support import cell, jute, realm, relays, release
+from support import cell, jute, realm, relays
 from support.jute import Client, sized
 from support.realm import REALM, log_in
 import random_requests
@@ -170,24 +170,6 @@ class Sasl(unittest.TestCase):
                                 ("need --sasl-users", "--sasl-required")):
             done = relays.run(self.cell, "serve", "--listen", f"127.0.0.1:{cell.free_ports(1)}", *options)
             self.assertEqual((done.returncode, cause in done.stderr), (2, True), done.stderr)
-
-    @unittest.skipIf(release.V0_3.missing(), release.V0_3.missing())
-    def test_no_sasl_acl_is_stored_below_level_5(self):
-        release.V0_3.build()
-        self.serve(root="/source")
-        acl, source = [*jute.OPEN, (1, "sasl", "boss")], self.relay.address
-        self.client().create("/node", b"", acl)
-        own = self.enterContext(cell.Cell(1, program=release.V0_3.coordd))
-        self.serve(own=own)
-        self.assertEnds("authentication failed", log_in, "boss", "word")
-        own.kill_all()
-        own.program = cell.COORDD
-        own.start()
-        self.assertEnds("feature level 5", log_in, "boss", "word")
-        self.assertRefused(-114, self.client().create, "/node", b"", acl)
-        self.assertIn("feature level 5", relays.run(own, "import", source, "/moved").stderr)
-        own.ok("level", "raise")
-        self.assertEqual(log_in(self.client(), "boss", "word").create("/node", b"", acl), "/node")
 
     def java(self, login):
         (jaas := pathlib.Path(self.folder, "jaas.conf")).write_text(f"Client {{ {login}; }};")

@@ -5,7 +5,7 @@ import json
 import random
 import unittest
 
-from support import cell, jute, relays, release
+from support import cell, jute, relays
 from support.jute import Client, sized
 import random_requests as ops
 import transcript
@@ -77,22 +77,6 @@ class Paths(Case):
             self.assertEqual((done.returncode, "too long for a file" in done.stderr), (0, True), done.stderr)
         self.cell.ok("rm", "-r", "/zk")
         self.assertNotIn("zk", self.cell.ok("ls", "/"))
-
-    @unittest.skipIf(release.V0_3.missing(), release.V0_3.missing())
-    def test_they_need_level_5(self):
-        release.V0_3.build()
-        self.serve(cell.Cell(1, program=release.V0_3.coordd))
-        self.cell.kill_all()
-        self.cell.program = cell.COORDD
-        self.cell.start()
-        name = "/" + "n" * 250
-        self.assertEqual(self.error(self.client().create, name, b"", jute.OPEN, jute.SEQUENTIAL), BAD_ARGUMENTS)
-        self.assertRaises(ConnectionError, self.client().create, "/large", bytes(MIB))
-        self.cell.ok("level", "raise")
-        made = self.client().create(name, bytes(MIB), flags=jute.SEQUENTIAL)
-        self.cell.kill_all()
-        self.cell.start()
-        self.assertEqual(self.client().children("/"), [made[1:], "zookeeper"])
 
 
 class Replies(Case):

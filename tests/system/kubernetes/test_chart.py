@@ -20,7 +20,7 @@ import pod_network
 from cluster import Cluster
 
 CHART = os.path.join(cell.ROOT, "tools/container/chart")
-OLD_CHART = os.path.join(release.V0_4.tree, "tools/container/chart")
+OLD_CHART = os.path.join(release.LAST.tree, "tools/container/chart")
 IMAGE = "registry.example/coord"
 WAIT_S = 40
 DNS_CACHE_S = 30
@@ -229,16 +229,16 @@ class Plays(unittest.TestCase):
 
     def test_a_cell_from_init_takes_up_seats(self):
         def command_of(pod):
-            if not pod.container["image"].endswith("0.3.0"):
+            if not pod.container["image"].endswith(f"{release.LAST.version}.0"):
                 return pod.container["command"]
             members = re.search("members = (.*)", (pod.volumes["settings"] / "coordd.conf").read_text())[1]
-            must([release.V0_3.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
+            must([release.LAST.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
                   "--cell", cell.CELL_ID, "--members", members])
             must(["chown", "-R", "%d:%d" % pod.user, data])
             return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
-        self.add_image(release.V0_3)
+        self.add_image(release.LAST)
         self.node.command_of = command_of
-        self.sh(f"helm install coord {CHART} --set image.repository={IMAGE},image.tag=0.3.0,cell={cell.CELL_ID} --wait")
+        self.sh(f"helm install coord {CHART} --set image.repository={IMAGE},image.tag={release.LAST.version}.0,cell={cell.CELL_ID} --wait")
         self.hold()
         self.follow("Upgrade")
         self.assertEqual(self.settle(), {1, 2, 3, 4, 5})
@@ -274,7 +274,7 @@ class Plays(unittest.TestCase):
         self.settle(3)
 
     def test_an_installation_of_the_last_chart_keeps_its_names_and_volumes(self):
-        self.add_image(release.V0_4)
+        self.add_image(release.LAST)
         self.sh(f"helm install coord {OLD_CHART} --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
         self.hold()
         objects = "kubectl get statefulsets,services,configmaps,pvc,pdb -o jsonpath={..uid}"

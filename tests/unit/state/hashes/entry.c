@@ -3,9 +3,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
-#ifndef BEFORE_LEVEL_5
 #include "coordd/state/byzantine/links.h"
-#endif
 
 void replay_init(struct replay *r)
 {
@@ -29,13 +27,11 @@ void replay_apply(struct replay *r, enum entry_kind kind, struct slice entry)
         state_apply(r->state, entry, &r->out);
     if (kind == ENTRY_LEADER)
         state_apply_leader_start(r->state, ++r->ballot);
-#ifndef BEFORE_LEVEL_5
     if (kind == ENTRY_BYZANTINE) {
         CHECK(entry.length == 1);
         state_set_key_set(r->state, slice_of_string("keys"));
         state_set_level(r->state, entry.data[0]);
     }
-#endif
     state_hash(r->state, hash);
     state_hash_put(hash, bytes);
     r->digest = hash_bytes(r->digest, slice_of(bytes, sizeof bytes));
