@@ -79,6 +79,8 @@ struct words dev_front_words(const struct dev_cell *c, const struct dev_member *
     (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
     if (c->tls)
         add_option(&w, "--tls-dir", text);
+    if (!m->front->needs_token) /* the relay, whose clients have no tokens */
+        add_option(&w, "--anonymous", "1");
     if (m->front->needs_token && c->all_addresses) {
         (void)snprintf(text, sizeof text, "%s/" DEV_TOKEN_FILE, c->dir);
         add_option(&w, "--token-file", text);

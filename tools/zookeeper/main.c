@@ -13,9 +13,13 @@
 static const char help_serve[] =
     "coord-zookeeper serve [--listen ADDRESS] [--root PATH]\n"
     "    Relay ZooKeeper's clients to the cell's leader until SIGTERM or Ctrl-C.\n"
+    "    With a certificate for the cell, or beyond loopback, it needs clients that\n"
+    "    authenticate (--sasl-required or --client-tls), or --anonymous 1.\n"
     "    --listen ADDRESS       HOST:PORT for clients (default: 127.0.0.1:2181)\n"
     "    --root PATH            the tree that clients see as / (default: /zk)\n"
     "    --init                 first make the tree, unless it exists\n"
+    "    --anonymous 0|1        with 1, clients that do not authenticate may have\n"
+    "                           the relay's rights in the tree (default: 0)\n"
     "    --config FILE          settings as `key = value`; options take precedence\n"
     "    --connections N        limit on clients' connections (default: 10000)\n"
     "    --max-buffer BYTES     the largest request, up to 3145728 (default: 1048575)\n"
@@ -38,6 +42,12 @@ static const char help_serve[] =
     "                           serve /metrics, /healthz and /readyz by HTTP\n"
     "    --log-format text|json\n"
     "                           of the lines on standard error (default: text)\n";
+
+static const char help_check[] =
+    "coord-zookeeper check [--config FILE]\n"
+    "    Exit with 0 if serve accepts these settings, and otherwise with 2. It takes\n"
+    "    all options of serve. It reads only FILE, so it may run beside a relay.\n"
+    "    --config FILE          settings as `key = value`; options take precedence\n";
 
 #define HELP_DEADLINE "    --deadline DURATION    for each answer (default: 10s)\n"
 
@@ -65,11 +75,19 @@ static const char help_cell[] =
     "                           in the servers' certificates (default:\n"
     "                           $COORD_SERVER_NAME, or coord-member)\n";
 
+/* options_read has judged the settings. */
+static int check_run(const struct options *o)
+{
+    (void)printf("the settings are valid for a relay at %s\n", o->listen);
+    return 0;
+}
+
 static const struct {
     const char *name, *help;
     int (*run)(const struct options *o);
 } commands[COMMANDS_COUNT] = {
     [COMMAND_SERVE] = {"serve", help_serve, serve_run},
+    [COMMAND_CHECK] = {"check", help_check, check_run},
     [COMMAND_INIT] = {"init", help_init, init_run},
     [COMMAND_IMPORT] = {"import", help_import, import_run},
 };

@@ -37,7 +37,11 @@ int complain(int status, const char *format, ...)
 
 static size_t list_settings(enum command command, struct options *o, struct setting *ret)
 {
-    enum { SERVE = 1 << COMMAND_SERVE, INIT = 1 << COMMAND_INIT, IMPORT = 1 << COMMAND_IMPORT };
+    enum {
+        SERVE = 1 << COMMAND_SERVE | 1 << COMMAND_CHECK,
+        INIT = 1 << COMMAND_INIT,
+        IMPORT = 1 << COMMAND_IMPORT,
+    };
     const struct {
         unsigned commands;
         struct setting setting;
@@ -50,6 +54,7 @@ static size_t list_settings(enum command command, struct options *o, struct sett
         {SERVE, {"root", SETTING_TEXT, true, o->root, 0, 0}},
         {SERVE, {"init", SETTING_FLAG, true, &o->init, 0, 0}},
         {SERVE, {"listen", SETTING_TEXT, true, o->listen, 0, 0}},
+        {SERVE, {"anonymous", SETTING_NUMBER, true, &o->anonymous, 0, 1}},
         {SERVE, {"connections", SETTING_NUMBER, true, &o->connections, 1, CONNECTIONS_MAX}},
         {SERVE,
          {"max_buffer", SETTING_NUMBER, true, &o->frame_bytes_max, FRAME_BYTES_MIN,
@@ -104,6 +109,43 @@ static bool is_root(const char *path)
            strncmp(path, "/ls/", strlen("/ls/")) != 0;
 }
 
+static bool is_given(const char *option, const char *variable)
+{
+    const char *value = getenv(variable);
+    return option[0] != '\0' || (value != NULL && value[0] != '\0');
+}
+
+static bool describes_relay(enum command command)
+{
+    return command == COMMAND_SERVE || command == COMMAND_CHECK;
+}
+
+static bool clients_must_authenticate(const struct options *o)
+{
+    return o->sasl_required ||
+           (o->client_tls[0] != '\0' && (o->client_auth[0] == '\0' || is(o->client_auth, "need")));
+}
+
+#define ACCESS_REMEDY                                                                             \
+    "; make clients authenticate with --sasl-required, or with --client-tls and --client-auth " \
+    "need, or admit anonymous ones with --anonymous 1 (in a file: anonymous = 1)"
+
+/* A client has the relay's rights in the cell. On loopback and without a certificate, those are the
+ * rights that the client has anyway. */
+static const char *problem_of_access(const struct options *o)
+{
+    struct address listen;
+    if (o->anonymous == 1 || clients_must_authenticate(o))
+        return NULL;
+    if (is_given(o->tls_dir, "COORD_TLS"))
+        return "whoever reaches the relay would have the rights of its certificate (--tls-dir or "
+               "COORD_TLS)" ACCESS_REMEDY;
+    if (!address_parse(o->listen, &listen) || !address_is_loopback(&listen))
+        return "--listen: the address is not loopback, so other machines could read and change the "
+               "tree" ACCESS_REMEDY;
+    return NULL;
+}
+
 static const char *problem_of_serve(const struct options *o)
 {
     if (!is_address(o->listen))
@@ -122,16 +164,16 @@ static const char *problem_of_serve(const struct options *o)
     if (o->sasl_keytab[0] == '\0' && o->sasl_users[0] == '\0' &&
         (o->sasl_required || o->sasl_super[0] != '\0'))
         return "--sasl-required and --sasl-super need --sasl-users or --sasl-keytab";
-    if (o->client_auth[0] == '\0')
-        return NULL;
-    if (!is(o->client_auth, "need") && !is(o->client_auth, "want") && !is(o->client_auth, "none"))
+    if (o->client_auth[0] != '\0' && !is(o->client_auth, "need") && !is(o->client_auth, "want") &&
+        !is(o->client_auth, "none"))
         return "--client-auth: expected need, want or none";
-    return o->client_tls[0] == '\0' ? "--client-auth needs --client-tls" : NULL;
+    if (o->client_auth[0] != '\0' && o->client_tls[0] == '\0')
+        return "--client-auth needs --client-tls";
+    return problem_of_access(o);
 }
 
 static const char *problem_of(enum command command, const struct options *o)
 {
-    const char *variable = getenv("COORD_ENDPOINTS");
     if (command == COMMAND_IMPORT && !is_address(o->source))
         return "expected one ZooKeeper server as HOST:PORT or HOST:PORT/CHROOT, and then the path "
                "of the new tree";
@@ -142,9 +184,9 @@ static const char *problem_of(enum command command, const struct options *o)
         return "--kerberos: expected the server's principal without its realm, as zookeeper/HOST";
     if (!is_root(o->root))
         return "expected the tree as a path inside the cell and below its root, such as /zk";
-    if (o->endpoints[0] == '\0' && (variable == NULL || variable[0] == '\0'))
+    if (!is_given(o->endpoints, "COORD_ENDPOINTS"))
         return "no endpoints: give --endpoints, or set COORD_ENDPOINTS";
-    return command == COMMAND_SERVE ? problem_of_serve(o) : NULL;
+    return describes_relay(command) ? problem_of_serve(o) : NULL;
 }
 
 /* As in a client's connect string. */
@@ -167,7 +209,7 @@ bool options_read(enum command command, int argc, char **argv, struct options *r
                             .timeout_min_ms = TIMEOUT_MIN_MS_DEFAULT,
                             .timeout_max_ms = LIMIT_SESSION_TTL_MAX_MS,
                             .deadline_ms = DEADLINE_MS_DEFAULT};
-    if (command == COMMAND_SERVE)
+    if (describes_relay(command))
         memcpy(ret->root, "/zk", sizeof "/zk");
     size_t count = list_settings(command, ret, settings);
     if (settings_take_arguments(settings, count, argc, argv, why) != ERR_OK)

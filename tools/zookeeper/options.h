@@ -7,16 +7,17 @@
 /* coordd and coordctl use the same numbers, and so does `serve` for a port that it cannot have. */
 enum { EXIT_REFUSED = 1, EXIT_USAGE = 2, EXIT_TLS = 21, EXIT_UNREACHABLE = 69 };
 
-enum command { COMMAND_SERVE, COMMAND_INIT, COMMAND_IMPORT, COMMANDS_COUNT };
+enum command { COMMAND_SERVE, COMMAND_CHECK, COMMAND_INIT, COMMAND_IMPORT, COMMANDS_COUNT };
 
 typedef char option_text[SETTING_TEXT_BYTES_MAX]; /* "": not given */
 
 struct options {
     option_text endpoints, cell, tls_dir, server_name, root;
     uint64_t deadline_ms;
-    /* serve */
+    /* serve and check */
     option_text config, listen, metrics_listen, log_format, super_digest, client_tls, client_auth;
     uint64_t connections, frame_bytes_max, timeout_min_ms, timeout_max_ms;
+    uint64_t anonymous; /* 0 or 1 */
     option_text sasl_users, sasl_keytab, sasl_super;
     bool init, sasl_required, sasl_remove_host, sasl_remove_realm;
     /* import */

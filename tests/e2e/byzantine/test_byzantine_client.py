@@ -77,7 +77,7 @@ class BesideAFalseStatus(unittest.TestCase):
 
     def test_a_zookeeper_relay_does_not_follow_the_liar(self):
         relay = self.enterContext(cell.Running(
-            [os.path.join(cell.BIN, "coord-zookeeper"), "serve", "--root", "/zk", "--listen",
+            [os.path.join(cell.BIN, "coord-zookeeper"), "serve", "--root", "/zk", "--anonymous", "1", "--listen",
              f"127.0.0.1:{cell.free_ports(1)}"], env=self.cell.environment()))
         cell.until(lambda: "Byzantine" in relay.complained(), 60, "it says why it does not serve")
         self.assertNotIn(" leader member=", relay.complained())

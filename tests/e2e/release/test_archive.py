@@ -132,7 +132,7 @@ class Archive(unittest.TestCase):
 
         self.sh("coord-zookeeper init /zk; echo alice:secret >users; chmod 600 users")
         self.settings["SASL_PATH"] = f"{self.settings['HOME']}/coord/libs/sasl2"
-        relay = self.start(f"coord-zookeeper serve --root /zk --listen {addresses[7]} --sasl-users users")
+        relay = self.start(f"coord-zookeeper serve --root /zk --listen {addresses[7]} --sasl-users users --anonymous 1")
         cell.until(lambda: "Mode: " in relays.word(port + 7, "srvr") or relay.process.poll(), 30, "the relay serves")
         self.assertIsNone(relay.process.poll(), relay.complained())
         with jute.Client(port + 7) as client:

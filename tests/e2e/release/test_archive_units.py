@@ -74,7 +74,7 @@ class ArchiveUnderSystemd(manual.Page):
             cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls; (umask 077; echo kafka:secret >/etc/coord/zookeeper-users)
             chown -R coord-zookeeper /etc/coord/zookeeper-*
             echo 'sasl_users = /etc/coord/zookeeper-users' >>/etc/coord/zookeeper.conf
-            sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/" /etc/coord/zookeeper.conf
+            sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/; s/^#sasl_required.*/sasl_required = 1/" /etc/coord/zookeeper.conf
             systemctl start coord-zookeeper
             systemd-analyze verify --man=no coord-gateway@shop.service"""
         )

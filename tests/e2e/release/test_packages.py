@@ -151,6 +151,7 @@ class Packages(manual.Page):
             cp -rL "$COORD_TLS" /etc/coord/zookeeper-tls
             chown -R coord-zookeeper /etc/coord/zookeeper-tls
             sed -i "s/^endpoints.*/endpoints = a.example:7400/; s/^#tls/tls/; s/^#metrics/metrics/" /etc/coord/zookeeper.conf
+            echo 'anonymous = 1' >>/etc/coord/zookeeper.conf
             systemctl enable --now coord-zookeeper
             systemd-analyze verify --man=no coord-zookeeper.service
             systemd-analyze security --threshold=20 coord-zookeeper.service""")

@@ -88,7 +88,7 @@ class Tls(unittest.TestCase):
         old = context(self.ca.cert)
         old.maximum_version = ssl.TLSVersion.TLSv1_2
         relay = self.enterContext(relays.Relay(self.cell, "--client-tls", str(self.files), "--client-auth", "want",
-                                               root="/source", tls=old))
+                                               "--anonymous", "1", root="/source", tls=old))
         self.client(relay, self.bob).create("/his", b"secret", [(jute.ALL, "x509", "CN=bob")])
         nobody = self.enterContext(Client(relay.port, tls=old))
         self.assertRaisesRegex(jute.Refused, str(jute.NO_AUTH), nobody.get, "/his")
@@ -113,7 +113,8 @@ class Tls(unittest.TestCase):
         relays.init(self.cell, "/guarded")
         self.cell.ok("acl", "set", "/guarded", "viewer=read")
         viewer = pathlib.Path(shutil.copytree(self.cell.certs.user("viewer"), f"{self.cell.top}/viewer"))
-        relay = self.enterContext(relays.Relay(self.cell, "--tls-dir", str(viewer), "--init", root="/guarded"))
+        relay = self.enterContext(relays.Relay(self.cell, "--tls-dir", str(viewer), "--anonymous", "1", "--init",
+                                               root="/guarded"))
         client = self.enterContext(Client(relay.port))
         self.assertEqual(client.children("/"), ["zookeeper"])
         self.assertRaisesRegex(jute.Refused, str(jute.NO_AUTH), client.create, "/new")

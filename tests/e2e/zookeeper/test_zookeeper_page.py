@@ -73,7 +73,7 @@ class ZooKeeper(manual.Page):
 
         second = cell.free_ports(1)
         reach = {**os.environ, "COORD_ENDPOINTS": f"127.0.0.1:{first}", "COORD_TLS": str(self.folder / "D/certs/dev")}
-        self.enterContext(cell.Running([relays.PROGRAM, "serve", "--init", "--cell", "search",
+        self.enterContext(cell.Running([relays.PROGRAM, "serve", "--init", "--cell", "search", "--anonymous", "1",
                                         "--listen", f"127.0.0.1:{second}"], env=reach))
         cell.until(lambda: relays.word(second, "isro") == "rw", 10, "the second cell is served")
         self.enterContext(Client(second)).create("/here", b"search")
