@@ -126,7 +126,7 @@ static bool clients_must_authenticate(const struct options *o)
            (o->client_tls[0] != '\0' && (o->client_auth[0] == '\0' || is(o->client_auth, "need")));
 }
 
-#define ACCESS_REMEDY                                                                             \
+#define ACCESS_REMEDY                                                                           \
     "; make clients authenticate with --sasl-required, or with --client-tls and --client-auth " \
     "need, or admit anonymous ones with --anonymous 1 (in a file: anonymous = 1)"
 
