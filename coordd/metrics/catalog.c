@@ -1,8 +1,6 @@
 /* catalog.c - see catalog.h. */
 #include "coordd/metrics/catalog.h"
 
-#include <string.h>
-
 #include "coordd/daemon/page.h"
 #include "coordd/daemon/usage.h"
 #include "coordd/os/clock.h"
@@ -153,25 +151,14 @@ static void describe_requests(struct page *p, const struct cell_sample *c)
           "Connections that clients keep to this member for the next change of leader.");
 }
 
-static void describe_client(struct page *p, const struct client_certificate *c)
+static void describe_client(struct page *p, const struct cell_sample *c)
 {
-    page_gauge(page_with(p, "client", c->principal),
-               "coord_client_certificate_start_timestamp_seconds", (double)c->start_s,
-               "Unix time from which the client's certificate that expires first is valid.");
-    page_gauge(page_with(p, "client", c->principal),
-               "coord_client_certificate_expiry_timestamp_seconds", (double)c->end_s,
-               "Unix time at which the first certificate of a client with a session expires.");
-}
-
-static void describe_clients(struct page *p, const struct client_certificates *all)
-{
-    bool lacks_first = all->first.end_s != 0;
-    for (uint32_t i = 0; i < all->expiring_count; i++) {
-        describe_client(p, &all->expiring[i]);
-        lacks_first &= strcmp(all->expiring[i].principal, all->first.principal) != 0;
-    }
-    if (lacks_first)
-        describe_client(p, &all->first);
+    if (c->client_end_s == 0)
+        return;
+    page_gauge(p, "coord_client_certificate_start_timestamp_seconds", (double)c->client_start_s,
+               "Unix time from which the client's certificate that most needs renewal is valid.");
+    page_gauge(p, "coord_client_certificate_expiry_timestamp_seconds", (double)c->client_end_s,
+               "Unix time at which the client's certificate that most needs renewal expires.");
 }
 
 static void describe_state(struct page *p, const struct cell_sample *c)
@@ -238,7 +225,7 @@ void catalog_print(const struct sample *s, FILE *out)
             describe_byzantine(&p, &c->stats);
         describe_log(&p, c);
         describe_requests(&p, c);
-        describe_clients(&p, &c->clients);
+        describe_client(&p, c);
         describe_state(&p, c);
         describe_disk(&p, c);
     }

@@ -48,11 +48,20 @@ void metrics_count_round(struct metrics *m, int64_t took_ns)
     histogram_add(&m->rounds, took_ns);
 }
 
+/* A certificate with a short life may end first without ending soon. It must not hide one that
+ * does, or the alert would stay silent. */
+static void sample_client(const struct client_certificates *all, struct cell_sample *to)
+{
+    const struct client_certificate *c = all->expiring_count > 0 ? &all->expiring[0] : &all->first;
+    to->client_start_s = c->start_s;
+    to->client_end_s = c->end_s;
+}
+
 static void sample_cell(const struct host *host, struct cell_sample *to)
 {
     to->host = host_counters(host);
     if (to->host.open)
-        to->clients = *to->host.clients;
+        sample_client(to->host.clients, to);
     to->host.clients = NULL;
     if (to->host.open) {
         to->host.engine->stats(to->host.engine, &to->stats);

@@ -8,8 +8,9 @@
 
 struct cell_sample {
     char name[REPLICA_CELL_NAME_BYTES_MAX + 1];
-    struct host_counters host; /* without its pointers; the next three are zero unless it is open */
-    struct client_certificates clients;
+    struct host_counters host; /* without its pointers; the next four are zero unless it is open */
+    /* Unix times of the first client's certificate that ends soon, or else of the first to end. */
+    int64_t client_start_s, client_end_s;
     struct replica_stats stats;
     struct journal_disk disk;
     bool has_expired; /* the server requires TLS, and its certificate has ended */

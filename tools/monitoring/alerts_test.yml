@@ -452,19 +452,19 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="CoordCertificateExpires"}', value: 1}]
 
-  - name: of three clients, one is in its last 30 days and in its last quarter
+  - name: of the clients of three cells, one is in its last 30 days and in its last quarter
     interval: 1m
     input_series:
-      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="a", client="old"}', values: -31536000+0x20}
-      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="a", client="old"}', values: 2505600+0x20}
-      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="b", client="early"}', values: -31536000+0x20}
-      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="b", client="early"}', values: 2678400+0x20}
-      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="c", client="short"}', values: 0+0x20}
-      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="c", client="short"}', values: 2505600+0x20}
+      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="old"}', values: -31536000+0x20}
+      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="old"}', values: 2505600+0x20}
+      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="early"}', values: -31536000+0x20}
+      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="early"}', values: 2678400+0x20}
+      - {series: 'coord_client_certificate_start_timestamp_seconds{cell="short"}', values: 0+0x20}
+      - {series: 'coord_client_certificate_expiry_timestamp_seconds{cell="short"}', values: 2505600+0x20}
     promql_expr_test:
-      - expr: count by (alertname, client) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, cell) (ALERTS{alertstate="firing"})
         eval_time: 20m
-        exp_samples: [{labels: '{alertname="CoordClientCertificateExpires", client="old"}', value: 1}]
+        exp_samples: [{labels: '{alertname="CoordClientCertificateExpires", cell="old"}', value: 1}]
 
   - name: all servers of one job leave service discovery
     interval: 1m

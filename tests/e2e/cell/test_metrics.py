@@ -249,8 +249,8 @@ class Names(Case):
 
     @cell.not_replayed
     def test_the_labels_are_the_known_ones(self):
-        self.assert_none(set(re.findall(r'(\w+)="', self.answer.text)) ^ {"cell", "client", "peer", "kind", "reason", "le", "version"},
-                         "list a new label here, if the number of its values has a bound")
+        self.assert_none(set(re.findall(r'(\w+)="', self.answer.text)) ^ {"cell", "peer", "kind", "reason", "le", "version"},
+                         "list a new label here, if its values are bounded, and are no names of users and no paths")
 
     def test_the_page_follows_the_format_and_the_conventions(self):
         self.assertIn("version=0.0.4", self.answer.headers["Content-Type"])

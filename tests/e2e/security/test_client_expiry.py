@@ -53,7 +53,23 @@ class Reports(Case):
     def findings(self):
         return [found for found in json.loads(self.cell.ctl("doctor", "--json").stdout)["findings"] if found["check"] == "client-certificate"]
 
-    def test_status_doctor_and_the_metrics_name_each_until_it_leaves(self):
+    def dates(self):
+        """The start and the end that the leader's metrics give, in days from now."""
+        page = scrape(self.cell.leader())
+        return tuple(round((page[f"coord_client_certificate_{which}_timestamp_seconds"] - time.time()) / 86400, 1)
+                     for which in ("start", "expiry"))
+
+    def test_the_metrics_show_the_most_urgent_certificate_and_no_name(self):
+        self.hold(self.user("monthly", (-15, 15)))
+        self.reports("monthly")
+        self.assertNotIn("monthly", str(scrape(self.cell.leader())))
+        self.assertEqual(self.dates(), (-15, 15))
+        self.hold(self.user("payroll", (-380, 20.5)))
+        cell.until(lambda: self.dates() == (-380, 20.5), 10, "the certificate that ends soon is not hidden")
+        for server in self.cell.servers:
+            self.assertNotRegex(str(scrape(server)), 'monthly|payroll|="/')
+
+    def test_status_and_doctor_name_each_until_it_leaves(self):
         self.assertIsNone(self.first())
         self.hold(self.user("fresh", (-1, 90.5)))
         self.hold(self.user("daily", (-6, 1)))
@@ -72,12 +88,7 @@ class Reports(Case):
         self.assertIn(f"warning: {warning}\nwarning: {second}", self.cell.ok("status"))
         self.assertEqual(self.cell.json("status")["expiring_clients"], [self.first(), {"principal": "search", "days": 20, "ends_soon": True}])
         self.assertEqual([(found["cause"], found["remark"]) for found in self.findings()], [(warning, True), (second, True)])
-        series = {name: value for name, value in scrape(self.cell.leader()).items() if name.startswith("coord_client_certificate")}
-        self.assertEqual({name: round((value - time.time()) / 86400, 1) for name, value in series.items()},
-                         {'coord_client_certificate_start_timestamp_seconds{client="payments"}': -397,
-                          'coord_client_certificate_expiry_timestamp_seconds{client="payments"}': 3.5,
-                          'coord_client_certificate_start_timestamp_seconds{client="search"}': -380,
-                          'coord_client_certificate_expiry_timestamp_seconds{client="search"}': 20.5})
+        self.assertEqual(self.dates(), (-397, 3.5))
 
         payments.process.terminate()
         monthly.process.terminate()
