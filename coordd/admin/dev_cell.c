@@ -266,6 +266,7 @@ static int provide_token(struct dev_cell *c, const struct dev_member *gateway)
         random_fill(secret, sizeof secret);
         hex_encode(secret, sizeof secret, c->http_token);
     }
+    (void)fchmod(fd, 0600); /* the gateway refuses a file that has been opened to others */
     bool is_written =
         pwrite(fd, c->http_token, (size_t)length, 0) == length && ftruncate(fd, length) == 0;
     int status = is_written ? COORDD_EXIT_OK : complain_errno(path);

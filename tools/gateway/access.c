@@ -6,8 +6,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "libcoord/base/address.h"
 #include "libcoord/base/lookalike.h"
@@ -20,9 +24,33 @@ static char *token; /* owned; NULL if none is needed */
 static size_t token_length;
 static bool is_unix, trusts_loopback;
 
+/* Kubernetes and Docker give a container its secrets on read-only mounts, with modes such as 0644.
+ * Under systemd such a mount proves nothing: ProtectSystem makes the machine's own files read-only
+ * for the service, while every user still reads them. A credential of systemd passes by its mode.
+ */
+static bool check_token_is_private(int fd, const char *file, struct problem *why)
+{
+    struct stat about;
+    struct statvfs mount;
+    if (fstat(fd, &about) != 0)
+        return problem_set(why, "--token-file: cannot read %s: %s", file, strerror(errno));
+    if (!S_ISREG(about.st_mode) || (about.st_mode & (S_IROTH | S_IWOTH)) == 0)
+        return true;
+    bool is_service = getenv("INVOCATION_ID") != NULL;
+    if (!is_service && fstatvfs(fd, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0)
+        return true;
+    return problem_set(why, "--token-file: %s is open to every user; run chmod 600 on it%s", file,
+                       is_service ? ", and pass it to a service with LoadCredential=" : "");
+}
+
 static bool read_token(const char *file, struct problem *why)
 {
-    token = disk_drain(open(file, O_RDONLY | O_CLOEXEC), TOKEN_BYTES_MAX, &token_length);
+    int fd = open(file, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && !check_token_is_private(fd, file, why)) {
+        (void)close(fd);
+        return false;
+    }
+    token = disk_drain(fd, TOKEN_BYTES_MAX, &token_length);
     if (token == NULL)
         return problem_set(why, "--token-file: cannot read %s: %s", file, strerror(errno));
     while (token_length > 0 && strchr(" \t\r\n", token[token_length - 1]) != NULL)
@@ -112,19 +140,27 @@ static enum MHD_Result check_header(void *context, enum MHD_ValueKind kind, cons
     return MHD_NO;
 }
 
+/* RFC 9112, 3.2.2: an absolute target overrides the header. */
+static const char *host_of(const struct exchange *x)
+{
+    return x->authority != NULL ? x->authority : web_header(x->connection, "Host");
+}
+
+bool access_lacks_token(const struct exchange *x)
+{
+    bool is_trusted = trusts_loopback && is_from_loopback(x->connection) && is_own_host(host_of(x));
+    return token != NULL && !is_trusted && !has_token(web_header(x->connection, "Authorization"));
+}
+
 bool access_admits(struct exchange *x)
 {
-    const char *authorization = web_header(x->connection, "Authorization");
     bool is_probe = strcmp(x->target, "/readyz") == 0 || strcmp(x->target, "/readyz/") == 0;
-    /* RFC 9112, 3.2.2: an absolute target overrides the header. */
-    const char *host = x->authority != NULL ? x->authority : web_header(x->connection, "Host");
-    bool is_trusted = trusts_loopback && is_from_loopback(x->connection) && is_own_host(host);
     if (is_from_page(x->connection))
         answer_error(x, COORD_ERR_PERMISSION, "Origin: the gateway serves no web page");
-    else if (token != NULL && !is_probe && !is_trusted && !has_token(authorization))
+    else if (!is_probe && access_lacks_token(x))
         answer_refusal(x, MHD_HTTP_UNAUTHORIZED, COORD_ERR_PERMISSION,
                        "Authorization: must be 'Bearer' and the token of --token-file");
-    else if (token == NULL && !is_own_host(host))
+    else if (token == NULL && !is_own_host(host_of(x)))
         answer_error(x, COORD_ERR_PERMISSION,
                      "Host: must be localhost or a loopback address, as the gateway has no token");
     else

@@ -24,6 +24,8 @@ static struct list gathered = {&gathered, &gathered};
 static void serve_readiness(struct exchange *x)
 {
     const char *trouble = gateway.is_stopping ? "the gateway is stopping" : calls_trouble();
+    if (trouble != NULL && access_lacks_token(x)) /* the cause may name a principal or a file */
+        trouble = "the gateway is not ready; ask with its token for the cause";
     if (trouble != NULL)
         answer_error(x, COORD_ERR_UNAVAILABLE, trouble);
     else

@@ -552,6 +552,7 @@ class Errors(Scene):
     def test_a_refused_token_is_named(self):
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "token")
         self.refuses(self.start(self.proxy.url, COORD_GATEWAY_TOKEN_FILE=str(file)), "/a", "INVALID", "token file")
+        file.touch(0o600)
         file.write_text("secret\n")
         self.proxy.port = self.enterContext(gateways.Gateway(self.cell, "--token-file", str(file))).port
         self.refuses(self.driver, "/a", "PERMISSION", "token")

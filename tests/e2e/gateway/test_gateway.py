@@ -193,7 +193,8 @@ class Refusals(Case):
         for header in {"Origin": "null"}, {"Origin": self.g.url}, {"Host": "localhost.example"}:
             self.g.ask("GET", target, **header).expect(403)
         self.g.ask("GET", target, Sec_Fetch_Mode="cors", Host="[::1]").expect(200)
-        (file := pathlib.Path(self.cell.top, "token")).write_text("secret\n")
+        (file := pathlib.Path(self.cell.top, "token")).touch(0o600)
+        file.write_text("secret\n")
         with gateways.Gateway(self.cell, "--token-file", str(file)) as g:
             g.ask("GET", target).expect(401)
             for wrong in "Bearer ", "Bearer secre", "Bearer secreT", "Bearer secrets", "secret":
@@ -211,6 +212,7 @@ class Refusals(Case):
 
     def test_an_invisible_character_in_the_token_file_is_named(self):
         file = pathlib.Path(self.cell.top, "copied-token")
+        file.touch(0o600)
         for content, name in ("\ufeffsecret\r\n", "a byte order mark"), ("sec\u200bret", "a zero-width space"), ("secret\xa0\n", "a no-break space"):
             file.write_text(content, "utf-8")
             done = self.cell.ctl("gateway", "--listen", "127.0.0.1:0", "--token-file", str(file))

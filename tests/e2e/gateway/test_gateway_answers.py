@@ -213,6 +213,7 @@ class Deployments(unittest.TestCase):
                 self.assertEqual(self.status(port + 1, "/v1/children/"), 401)
                 self.assertEqual(self.status(port + 1, "/v1/children/", Authorization="Bearer " + token), 200)
                 gateways.Client(port + 1).ask("GET", "/v1/children/").expect(200)
+            pathlib.Path(top, "http/token").chmod(0o644)  # the next start closes it again
         self.assertEqual(len(tokens), 1)
 
     def test_the_pages_sidecar_is_native_and_answers_its_probe(self):

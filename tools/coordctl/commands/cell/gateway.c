@@ -86,7 +86,9 @@ static const struct command rows[] = {
                 "free one. After INT or TERM all claims are lost, and the gateway exits when no\n"
                 "client can still rely on a lock. A second signal ends it at once.\n"
                 "With --state-dir, only INT does that. After TERM or KILL, the next gateway with\n"
-                "that folder takes the held locks over.\n",
+                "that folder takes the held locks over.\n"
+                "A token file that is open to every user is refused. A read-only mount, such as\n"
+                "a Secret, is exempt, except in a service of systemd.\n",
      .example = "gateway --listen unix:api &\n"
                 "  curl -s --retry 3 --retry-all-errors --unix-socket api localhost/v1/children/\n"
                 "  kill $!",
