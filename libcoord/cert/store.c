@@ -188,6 +188,24 @@ static bool issue_ca(struct cert_store *s, const struct cert_entry *old, struct 
     return cert_issue(NULL, s->ca, &spec, s->why);
 }
 
+/* The CA's records count too, because the folder of a user who has left is often deleted. */
+static bool check_not_revoked(struct cert_store *s, const char *name, const struct cert_entry *old)
+{
+    uint32_t count = 0, unrevoked_count = 0;
+    if (cert_is_absent(s->crl))
+        return true;
+    if (!cert_store_issued(s, name, CERT_COUNT, &count) ||
+        (count > 0 && !cert_store_issued(s, name, CERT_COUNT_UNREVOKED, &unrevoked_count)))
+        return false;
+    if ((old == NULL || !old->info.revoked) && (count == 0 || unrevoked_count > 0))
+        return true;
+    bool has_pin = s->byzantine && cert_member_number(name, "member-") != 0;
+    return cert_fail(s->why,
+                     "%s was revoked, and a new certificate would admit that name again; if you "
+                     "mean that, use %s",
+                     name, has_pin ? "--new-key" : "'coordctl cert renew' with --readmit");
+}
+
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX])
 {
@@ -204,6 +222,8 @@ bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_
         return false;
     if (ca != NULL && ca->damage != NULL)
         return cert_fail(s->why, "%s", ca->damage);
+    if (!is_ca && !order->readmit && !order->new_key && !check_not_revoked(s, name, old))
+        return false;
     if (old != NULL)
         (void)snprintf(ret_folder, PATH_MAX, "%s", old->folder);
     else if (!choose_folder(s, name, ret_folder))
@@ -249,6 +269,7 @@ bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit v
     if (files == NULL)
         return cert_fail(s->why, "cannot read %s: %s", folder, strerror(errno));
     bool ok = true;
+    const bool revokes = visit == CERT_REVOKE || visit == CERT_REVOKE_OLD_KEYS;
     uint32_t count = 0;
     for (const struct dirent *e; ok && (e = readdir(files)) != NULL;) {
         const char *dot = strrchr(e->d_name, '.');
@@ -257,16 +278,21 @@ bool cert_store_issued(struct cert_store *s, const char *name, enum cert_visit v
         ok = cert_path(path, folder, e->d_name, s->why) && cert_read(path, NULL, &info, s->why);
         if (!ok || !has_name(&info, name))
             continue;
-        bool stays = false;
-        ok = visit != CERT_REVOKE_OLD_KEYS || cert_store_pins_key(s, path, &stays);
-        if (ok && !stays) {
+        bool is_left_out = false;
+        if (visit == CERT_REVOKE_OLD_KEYS) {
+            ok = cert_store_pins_key(s, path, &is_left_out);
+        } else if (visit == CERT_COUNT_UNREVOKED) {
+            ok = cert_read(path, s->crl, &info, s->why);
+            is_left_out = info.revoked;
+        }
+        if (ok && !is_left_out) {
             count++;
-            ok = visit == CERT_COUNT || cert_revoke(s->ca, path, s->crl, s->why);
+            ok = !revokes || cert_revoke(s->ca, path, s->crl, s->why);
         }
     }
     (void)closedir(files);
-    ok = ok && (visit == CERT_COUNT || count == 0 ||
-                copy_list_to_members(s, visit == CERT_REVOKE ? name : ""));
+    ok =
+        ok && (!revokes || count == 0 || copy_list_to_members(s, visit == CERT_REVOKE ? name : ""));
     if (ok)
         *ret_count = count;
     return ok;

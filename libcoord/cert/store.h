@@ -38,14 +38,17 @@ struct cert_order {
     uint32_t days;       /* 0: the default */
     bool new_key;        /* for a member of a Byzantine cell, which otherwise keeps its key */
     bool is_operator;    /* an operator whose folder exists stays one without this */
+    bool readmit;        /* the name may be a revoked one */
     const char *request; /* NULL, or the file with a member's or user's own key */
 };
-/* Makes or replaces the certificate of a name. The CA keeps its key. */
+/* Makes or replaces the certificate of a name. The CA keeps its key. A revoked name is refused
+ * without `readmit` or `new_key`, also if its folder is gone. */
 bool cert_store_issue(struct cert_store *s, const char *name, const struct cert_order *order,
                       char ret_folder[PATH_MAX]);
 
 enum cert_visit {
     CERT_COUNT,
+    CERT_COUNT_UNREVOKED,
     CERT_REVOKE,
     CERT_REVOKE_OLD_KEYS, /* leaves out those with a key that members.pem names */
 };

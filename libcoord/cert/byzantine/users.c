@@ -32,7 +32,8 @@ bool cert_store_fit_user_key(struct cert_store *s, const char *name, const struc
     spec->keep_key = true;
     return !old->info.revoked ||
            cert_fail(s->why,
-                     "%s was revoked, and a renewal would admit its key again; use --request",
+                     "%s was revoked, and a renewal would admit its key again; use --request "
+                     "with a new key, and --readmit",
                      name);
 }
 

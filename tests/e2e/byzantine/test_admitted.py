@@ -303,6 +303,9 @@ class OwnKeys(unittest.TestCase):
         self.refused("--request is for a user", "user", secure.Certs(top).dir, "bob", "--request", request)
         certs.ok("revoke", "alice")
         self.refused("was revoked", "renew", certs.dir, "alice")
+        self.refused("use --request", "renew", certs.dir, "alice", "--readmit")
+        self.refused("--readmit", "renew", certs.dir, "alice", "--request", request)
+        certs.ok("renew", "alice", "--readmit", "--request", cert("request", own / "new", "-o", "raw").stdout.strip())
 
 
 if __name__ == "__main__":

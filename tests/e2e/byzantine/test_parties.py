@@ -48,6 +48,8 @@ class Parties(unittest.TestCase):
         self.assertTrue((certs.dir / "member-5/members.pem").read_text().startswith(public))
         certs.ok("revoke", "member-1")
         refused("was revoked", "member-1", request)
+        shutil.rmtree(certs.dir / "member-1")
+        refused("was revoked", "member-1", request)
 
     def test_keys_in_other_encodings_serve_and_can_be_pinned(self):
         own = byzantine.Byzantine()

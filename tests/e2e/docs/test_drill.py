@@ -150,7 +150,7 @@ class Drill(hosts.Hosts):
 
     def grow(self):
         for host, seat in ("d", 4), ("e", 5):
-            self.sh(f"coordctl cert renew prod member-{seat} && ssh {host}.example 'rm -rf /var/lib/coord/*'")
+            self.sh(f"coordctl cert renew prod member-{seat} --readmit && ssh {host}.example 'rm -rf /var/lib/coord/*'")
         self.follow("Grow a cell")
         self.use("abcde")
 

@@ -83,9 +83,33 @@ class Commands(unittest.TestCase):
         for file in first, current:
             with self.assertRaisesRegex(AssertionError, "revoked"):
                 self.verify(file, *check)
-        self.assertIn("alice was revoked", self.certs.ok("renew", "alice"))
+        self.certs.ok("renew", "alice", "--readmit")
         self.verify(current, *check)
         self.assertNotIn("revoked", self.certs.ok("renew", "alice"))
+
+    def test_a_revoked_name_gets_no_certificate_unless_it_is_readmitted(self) -> None:
+        def refused(*words):
+            before = {p: p.stat().st_mtime_ns for p in self.dir.rglob("*")}
+            code, said = self.certs.run(*words)
+            self.assertEqual(code, 1, words)
+            self.assertRegex(said, "was revoked.*--readmit")
+            self.assertEqual({p: p.stat().st_mtime_ns for p in self.dir.rglob("*")}, before)
+        self.certs.user("alice")
+        for name, first_time in ("alice", ("user", "alice")), ("member-2", ("member", "2")):
+            self.certs.ok("revoke", name)
+            refused("renew", name)
+            (self.dir / name / "cert.pem").write_text("damaged")
+            refused("renew", name)
+            shutil.rmtree(self.dir / name)
+            refused("renew", name)
+            refused(*first_time)
+        self.assertEqual(self.certs.run("renew", "--all-members", "--readmit")[0], 2)
+        for words in ("user", "bob"), ("user", "alice", "--readmit"), ("renew", "member-2", "--readmit"):
+            self.certs.ok(*words)
+        for name in "bob", "alice", "member-2":
+            self.verify(self.dir / name / "cert.pem", "-crl_check", "-CRLfile", self.dir / "crl.pem")
+        self.certs.ok("revoke", "alice")
+        refused("renew", "alice")
 
     def test_a_revoked_member_concerns_the_clients_too(self) -> None:
         self.certs.user("alice")

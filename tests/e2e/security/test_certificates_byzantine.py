@@ -59,6 +59,7 @@ class Byzantine(unittest.TestCase):
     def test_a_revoked_key_is_not_certified_again(self) -> None:
         self.certs.ok("revoke", "member-4")
         self.refused(self.certs, "--new-key", "renew", "member-4")
+        self.refused(self.certs, "--new-key", "renew", "member-4", "--readmit")
         self.certs.ok("renew", "member-4", "--new-key")
 
     def test_the_old_machine_is_revoked_and_its_successor_is_not(self) -> None:

@@ -44,6 +44,8 @@ static const struct option_row option_new_key = {
     .name = "new-key",
     .kind = OPTION_SWITCH,
     .help = "for the machine that replaces a member of a Byzantine cell"};
+static const struct option_row option_readmit = {
+    .name = "readmit", .kind = OPTION_SWITCH, .help = "admit a name again that was revoked"};
 static const struct option_row option_all_members = {
     .name = "all-members",
     .kind = OPTION_SWITCH,
@@ -107,6 +109,7 @@ static int issue(struct job *j, const char *name, uint64_t days)
     const struct cert_order order = {.days = (uint32_t)days,
                                      .request = j->request,
                                      .new_key = option_is_set(j->a, &option_new_key),
+                                     .readmit = option_is_set(j->a, &option_readmit),
                                      .is_operator = option_is_set(j->a, &option_operator)};
     if (!cert_store_issue(&j->store, name, &order, folder))
         return complain(EXIT_REFUSED, "%s", j->store.why);
@@ -246,17 +249,11 @@ static int renew(struct job *j)
     if (!take_request(j) || (new_key && !cert_store_allows(&j->store, WISH_NEW_KEY, j->name)))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     int code = is_ca ? EXIT_DONE : visit_issued(j, CERT_COUNT, &count);
-    const struct cert_entry *old = cert_store_find(&j->store, j->name); /* as before the renewal */
     if (code == EXIT_DONE && !new_key && !cert_store_allows(&j->store, WISH_RENEWAL, j->name))
         return complain(EXIT_REFUSED, "%s", j->store.why);
     if (code == EXIT_DONE)
         code = issue(j, j->name, option_number(j->a, &option_days));
-    if (code == EXIT_DONE && new_key)
-        return pin_members(j);
-    if (code == EXIT_DONE && old != NULL && old->info.revoked)
-        text_message("warning: %s was revoked, and the new certificate admits that name again",
-                     j->name);
-    return code;
+    return code == EXIT_DONE && new_key ? pin_members(j) : code;
 }
 
 /* A revoked member stays out: a renewal would admit it again. */
@@ -427,8 +424,9 @@ static int certs_renew(struct cell *cell, const struct arguments *a)
                         : complain(EXIT_USAGE, "cert renew: NAME or --all-members is missing");
     if (has_name || option_is_set(a, &option_new_key))
         return complain(EXIT_USAGE, "cert renew: --all-members takes no NAME and no --new-key");
-    if (option_text(a, &option_request) != NULL)
-        return complain(EXIT_USAGE, "cert renew: --all-members takes no --request");
+    if (option_text(a, &option_request) != NULL || option_is_set(a, &option_readmit))
+        return complain(EXIT_USAGE,
+                        "cert renew: --all-members takes no --request and no --readmit");
     return run(cell, a, renew_members);
 }
 
@@ -461,7 +459,7 @@ static const struct command rows[] = {
      .form = {.operands = "DIR NAME",
               .operands_min = 2,
               .operands_max = 2,
-              .options = {&option_operator, &option_request, &option_days}},
+              .options = {&option_operator, &option_request, &option_readmit, &option_days}},
      .is_local = true,
      .run = certs_user},
     {.name = "cert member",
@@ -501,14 +499,15 @@ static const struct command rows[] = {
     {.name = "cert renew",
      .summary = "replace a certificate: same name, new key",
      .details = "NAME is a user's, member-N, or ca; the CA keeps its key. The old certificate\n"
-                "stays valid until it expires or is revoked. Renewing a revoked name admits it\n"
-                "again, with a warning. A member of a Byzantine cell keeps its key, and so\n"
-                "does a user whose key came from --request.\n",
+                "stays valid until it expires or is revoked. A revoked name is refused without\n"
+                "--readmit. A member of a Byzantine cell keeps its key, and so does a user whose\n"
+                "key came from --request.\n",
      .example = "cert renew certs member-1",
      .form = {.operands = "DIR [NAME]",
               .operands_min = 1,
               .operands_max = 2,
-              .options = {&option_all_members, &option_new_key, &option_request, &option_days}},
+              .options = {&option_all_members, &option_new_key, &option_request, &option_readmit,
+                          &option_days}},
      .is_local = true,
      .run = certs_renew},
     {.name = "cert revoke",

@@ -198,8 +198,9 @@ static int issue(struct plan *p, const char *name, char folder[PATH_MAX])
     else if (!cert_store_issue(&p->store, name, &(struct cert_order){0}, folder))
         return complain(EXIT_REFUSED, "%s", p->store.why);
     if (old != NULL && old->info.revoked)
-        text_message("setup: the certificate of %s is revoked; 'coordctl cert renew' replaces it",
-                     name);
+        text_message(
+            "setup: the certificate of %s is revoked; 'coordctl cert renew --readmit' replaces it",
+            name);
     return EXIT_DONE;
 }
 
