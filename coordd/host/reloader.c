@@ -171,7 +171,7 @@ static void log_admission(const struct tls_report *now, const struct tls_report 
     if (strcmp(now->admitted_hash, before->admitted_hash) == 0)
         return;
     if (now->admitted_hash[0] == '\0')
-        LOG_WARNING("tls", log_text("text", "admitted.txt was removed"),
+        LOG_WARNING("tls", log_text("text", "admitted.txt says `everybody`"),
                     log_text("so", "this member admits anybody whom the CA certifies"));
     else
         LOG_INFO("tls", log_text("text", "enforcing admitted.txt"),

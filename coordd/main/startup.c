@@ -227,6 +227,9 @@ static int start_tls(struct process *p, const struct process_cell *first)
     int status = security_load(p->config, p->seat, tls, &p->tls);
     if (p->tls == NULL)
         return status;
+    char why[TLS_WHY_BYTES];
+    if (!tls_recall_admitted(p->tls, p->config->dir, why))
+        return fail("tls", COORDD_EXIT_TLS, why);
     p->reloader = reloader_new(p->tls, p->config);
     for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
         if (c->is_loaded && !c->is_empty)

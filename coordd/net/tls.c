@@ -195,6 +195,14 @@ struct tls *tls_new(const char *dir, const struct tls_members *members, uint32_t
     return NULL;
 }
 
+bool tls_recall_admitted(struct tls *t, const char *data_dir, char why[TLS_WHY_BYTES])
+{
+    if (!t->byzantine || tls_admitted_recall(t->admitted, data_dir))
+        return true;
+    (void)snprintf(why, TLS_WHY_BYTES, "%s", tls_admitted_why(t->admitted));
+    return false;
+}
+
 void tls_free(struct tls *t)
 {
     if (t == NULL)
@@ -224,6 +232,9 @@ void tls_report(struct tls *t, struct tls_report *report)
             tls_report_warn(report, "a file was refused, and a restart would fail: %s",
                             refusals[i]);
     }
+    if (tls_admitted_mark_why(t->admitted)[0] != '\0')
+        tls_report_warn(report, "a restart would not know whether admitted.txt is needed: %s",
+                        tls_admitted_mark_why(t->admitted));
     if (tls_is_chain_revoked(t, t->chain))
         tls_report_warn(report, "its own certificate is revoked; renew it or remove the member");
     for (int i = 1; i < sk_X509_num(t->chain); i++)

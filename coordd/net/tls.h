@@ -14,6 +14,10 @@ struct tls_socket;
  * those of member `self`. */
 struct tls *tls_new(const char *dir, const struct tls_members *members, uint32_t self,
                     bool required, char why[TLS_WHY_BYTES]);
+/* Lets a Byzantine member remember in `data_dir`, which is borrowed, that it has had an
+ * admitted.txt. Returns false, with `why`, if that file is now missing. Call it before the first
+ * connection. */
+bool tls_recall_admitted(struct tls *t, const char *data_dir, char why[TLS_WHY_BYTES]);
 void tls_free(struct tls *t);
 
 /* ---- for one thread at a time ---- */

@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "coordd/net/tls_admitted.h"
 
+#include <fcntl.h>
+#include <limits.h>
 #include <openssl/sha.h>
 #include <pthread.h>
 #include <string.h>
@@ -13,6 +15,8 @@
 #include "libcoord/system/tls_path.h"
 
 #define OPERATOR_PREFIX "operator:"
+#define EVERYBODY       "everybody"
+#define MARK            "had-admitted-list"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum {
@@ -26,6 +30,12 @@ struct tls_admitted {
     char path[TLS_PATH_BYTES];
     uint64_t version; /* the file's version when it was last read */
     char why[TLS_WHY_BYTES], hash[KEY_DIGITS + 1];
+    bool says_everybody; /* the file, as last read, has that line */
+
+    /* The file MARK in the member's directory makes `is_enforced` outlast a restart. */
+    const char *data_dir; /* borrowed; NULL: nothing is recorded */
+    bool is_marked;
+    char mark_why[TLS_WHY_BYTES];
 
     pthread_mutex_t mutex; /* for `entries` */
     struct buffer entries; /* digests from make_entry, sorted and distinct */
@@ -71,13 +81,17 @@ static bool has_key_inside(const char *name)
 
 /* Adds a line's entry. Returns NULL, or what is wrong with the line. The key comes last, so a line
  * that was cut short is invalid. */
-static const char *parse_line(char *line, struct buffer *entries)
+static const char *parse_line(struct tls_admitted *a, char *line, struct buffer *entries)
 {
     char principal[TLS_NAME_BYTES];
     uint8_t key[DIGEST_BYTES];
     char *role = trim(line), *name = role + strcspn(role, " \t"), *digits = role + strlen(role);
     if (role[0] == '\0' || role[0] == '#')
         return NULL;
+    if (strcmp(role, EVERYBODY) == 0) {
+        a->says_everybody = true;
+        return NULL;
+    }
     while (digits > name && digits[-1] != ' ' && digits[-1] != '\t')
         digits--;
     if (digits <= name + strspn(name, " \t"))
@@ -113,14 +127,17 @@ static void parse_file(struct tls_admitted *a, BIO *file, struct buffer *entries
         if (strlen(line) != (size_t)length || length == LINE_BYTES - 1)
             error = "is too long, or is not text in UTF-8";
         else
-            error =
-                parse_line(line + (strncmp(line, BYTE_ORDER_MARK, mark) == 0 ? mark : 0), entries);
+            error = parse_line(a, line + (strncmp(line, BYTE_ORDER_MARK, mark) == 0 ? mark : 0),
+                               entries);
     }
     if (error != NULL)
         (void)snprintf(a->why, sizeof a->why, "%.240s: line %u %s", a->path, number, error);
     else if (!BIO_eof(file))
         (void)snprintf(a->why, sizeof a->why, "%.240s: it cannot be read to its end", a->path);
-    else if (entries->length == 0)
+    else if (a->says_everybody && entries->length > 0)
+        (void)snprintf(a->why, sizeof a->why, "%.240s: the line `" EVERYBODY "` must stand alone",
+                       a->path);
+    else if (entries->length == 0 && !a->says_everybody)
         (void)snprintf(a->why, sizeof a->why, "%.240s: it names no user and no operator", a->path);
 }
 
@@ -146,24 +163,33 @@ static bool has_ca(const char *dir)
     return access(path, F_OK) == 0;
 }
 
-/* Returns whether admitted.txt is absent. A link to a missing file counts as an unusable file
- * instead. If ca.pem is missing, the folder may be in the middle of a replacement, so the file
- * counts as absent only if it was not enforced before. */
-static bool is_absent(const struct tls_admitted *a)
+/* A link to a missing file counts as an unusable file instead. */
+static bool is_missing(const struct tls_admitted *a)
 {
     struct stat about;
-    if (!has_ca(a->dir))
-        return !a->is_enforced;
-    return lstat(a->path, &about) != 0 && errno == ENOENT && (!a->is_enforced || has_ca(a->dir));
+    return lstat(a->path, &about) != 0 && errno == ENOENT;
 }
 
-/* Returns the file's entries. If it is unusable, the result is empty and a->why is set. */
+/* Returns whether the member has no list, and needs none. If ca.pem is missing, the folder may be
+ * in the middle of a replacement. */
+static bool needs_no_list(const struct tls_admitted *a)
+{
+    return !a->is_enforced && (!has_ca(a->dir) || is_missing(a));
+}
+
+/* Returns the file's entries. If it is unusable, the result is empty and a->why is set. It is also
+ * empty if the file admits everybody. */
 static struct buffer read_entries(struct tls_admitted *a)
 {
     struct buffer entries = BUFFER_INIT;
     BIO *file = tls_file_open(a->path, a->why);
     if (file != NULL)
         parse_file(a, file, &entries);
+    else if (is_missing(a))
+        (void)snprintf(a->why, sizeof a->why,
+                       "%.240s: No such file, but this member has had one; put it back, or write "
+                       "the line `" EVERYBODY "` into it",
+                       a->path);
     BIO_free(file);
     if (a->why[0] == '\0' && entries.length > 0)
         sort_distinct(&entries);
@@ -185,26 +211,83 @@ static void enforce(struct tls_admitted *a, struct buffer entries)
     a->is_enforced = true;
 }
 
+static void read_file(struct tls_admitted *a)
+{
+    a->why[0] = '\0';
+    a->says_everybody = false;
+    struct buffer entries = needs_no_list(a) ? (struct buffer)BUFFER_INIT : read_entries(a);
+    if (a->why[0] != '\0' && needs_no_list(a)) /* it was deleted just now */
+        a->why[0] = '\0';
+    a->is_unusable = a->why[0] != '\0';
+    if (entries.length > 0 || (a->is_unusable && !a->is_enforced)) {
+        enforce(a, entries);
+    } else if (!a->is_unusable) {
+        a->is_enforced = false;
+        a->hash[0] = '\0';
+    }
+}
+
+/* Creates or deletes the mark. Returns 0 or an errno. */
+static int write_mark(const char *data_dir, bool wanted)
+{
+    int dir = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), fd = -1;
+    if (dir < 0)
+        return errno;
+    if (wanted)
+        fd = openat(dir, MARK, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    bool ok = wanted ? fd >= 0 : unlinkat(dir, MARK, 0) == 0 || errno == ENOENT;
+    int error = ok && fsync(dir) == 0 ? 0 : errno;
+    if (fd >= 0)
+        (void)close(fd);
+    (void)close(dir);
+    return error;
+}
+
+/* A member must run on a full disk, so after a failure the next reload tries again. */
+static void update_mark(struct tls_admitted *a)
+{
+    const bool wanted = a->is_enforced;
+    if (a->data_dir == NULL || (a->is_marked == wanted && a->mark_why[0] == '\0'))
+        return;
+    int error = write_mark(a->data_dir, wanted);
+    a->is_marked = wanted;
+    a->mark_why[0] = '\0';
+    if (error != 0)
+        (void)snprintf(a->mark_why, sizeof a->mark_why, "cannot %s %.240s/" MARK ": %s",
+                       wanted ? "create" : "delete", a->data_dir, strerror(error));
+}
+
 bool tls_admitted_reload(struct tls_admitted *a)
 {
     char before[sizeof a->hash];
     const uint64_t version = tls_file_version(0, a->path);
-    if (a->is_enforced && version == a->version && a->why[0] == '\0')
-        return false;
     memcpy(before, a->hash, sizeof before);
+    const bool was_found = a->is_enforced || a->says_everybody;
+    if (!was_found || version != a->version || a->why[0] != '\0')
+        read_file(a);
     a->version = version;
-    a->why[0] = '\0';
-    if (is_absent(a)) {
-        a->is_enforced = false;
-        a->is_unusable = false;
-        a->hash[0] = '\0';
-    } else {
-        struct buffer entries = read_entries(a);
-        a->is_unusable = entries.length == 0;
-        if (entries.length > 0 || !a->is_enforced)
-            enforce(a, entries);
-    }
+    update_mark(a);
     return strcmp(before, a->hash) != 0;
+}
+
+bool tls_admitted_recall(struct tls_admitted *a, const char *data_dir)
+{
+    char path[PATH_MAX + sizeof "/" MARK];
+    struct stat about;
+    (void)snprintf(path, sizeof path, "%s/" MARK, data_dir);
+    a->data_dir = data_dir;
+    a->is_marked = lstat(path, &about) == 0 || errno != ENOENT;
+    if (a->is_marked && !a->is_enforced) {
+        enforce(a, (struct buffer)BUFFER_INIT);
+        read_file(a);
+    }
+    update_mark(a);
+    return a->why[0] == '\0';
+}
+
+const char *tls_admitted_mark_why(const struct tls_admitted *a)
+{
+    return a->mark_why;
 }
 
 const char *tls_admitted_why(const struct tls_admitted *a)

@@ -2,6 +2,9 @@
  * whatever the CA has signed. Each line is ROLE NAME KEY. The role is `user` or `operator`, and the
  * key is the SHA-256 of the certificate's SubjectPublicKeyInfo in hexadecimal.
  *
+ * A member that has never had the file admits everybody. Once it has had one, a missing file is an
+ * unusable one, until the file has the single line `everybody`.
+ *
  * Members need no line: their links need pinned keys, and as clients they get only the status.
  *
  * Invariant: an unusable file admits nobody whom the last usable one did not admit. */
@@ -29,6 +32,12 @@ const char *tls_admitted_refusal(const struct tls_admitted *a);
 /* Reads the file if it has changed or was unusable. Returns whether the set of admitted users has
  * changed. */
 bool tls_admitted_reload(struct tls_admitted *a);
+/* Reads from the member's directory whether it has had a list, and keeps that record up to date
+ * from now on. Call it after the first reload. Returns false if the file is unusable. `data_dir` is
+ * borrowed. */
+bool tls_admitted_recall(struct tls_admitted *a, const char *data_dir);
+/* Returns why that record is not up to date, or "". */
+const char *tls_admitted_mark_why(const struct tls_admitted *a);
 /* Returns why the file is unusable, or "". */
 const char *tls_admitted_why(const struct tls_admitted *a);
 /* Returns a hash of the admitted users in hexadecimal, or "" while everybody is admitted. It does

@@ -166,12 +166,11 @@ class StolenAuthority(Scene):
         self.assertEqual((own.ctl(*PATIENT, "get", "/attached").returncode, self.term()), (1, 1))
         self.assertEqual([own.told(number) for number in LIARS], 2 * [{"over-at-once"}])
 
-        self.file(1).unlink()  # one honest member without the file gives the third receipt
+        own.admit("everybody\n", 1)  # one honest member without a list gives the third receipt
         cell.until(lambda: self.serves(thief, 1), 30, "member 1 is open")
         self.take_over()
         cell.until(lambda: own.ctl("get", "/attached").returncode == 0, 60, "the session is taken over")
-        for number in HONEST[1:]:
-            self.file(number).unlink()
+        own.admit("everybody\n", *HONEST[1:])
         cell.until(lambda: all(self.serves(thief, number) for number in HONEST), 30, "all are open")
         for way in self.ways:
             self.assertEqual(self.attempts(way, "60s") + self.effects(way), 8 * [True], way)
@@ -229,6 +228,40 @@ class Files(Scene):
         said = own.ctl("--tls-dir", str(self.bob), "--deadline", "2s", "doctor").stdout
         self.assertRegex(said, "(?s)has no line with its role.*coordctl cert pin")
 
+    def test_a_lost_file_opens_nothing_until_a_line_admits_everybody(self):
+        own, server = self.cell, self.cell.server(1)
+
+        def restart():
+            server.stop()
+            own.launch(server)
+            cell.until(lambda: self.serves(own.tls, 1), 60, "member 1 serves")
+
+        def check_no_start():
+            server.stop()
+            own.launch(server)
+            self.assertEqual(server.wait(), 21)
+            self.assertIn("put it back", server.said().splitlines()[-1])
+
+        own.admit(self.root_line, 1)
+        cell.until(lambda: "enforcing admitted.txt" in server.said(), 30, "the list is in force")
+        self.file(1).unlink()
+        self.wait_warning("put it back, or write the line `everybody` into it")
+        self.assertEqual((self.serves(own.tls, 1), self.serves(self.bob, 1)), (True, False))
+        check_no_start()
+
+        own.admit("# on purpose\neverybody\n", 1)
+        restart()
+        self.assertTrue(self.serves(self.bob, 1))
+        self.file(1).unlink()
+        restart()
+        self.assertTrue(self.serves(self.bob, 1))
+
+        server.stop()  # a list that is there at the start counts too, as after an upgrade
+        own.admit(self.root_line, 1)
+        restart()
+        self.file(1).unlink()
+        check_no_start()
+
     def test_an_empty_or_damaged_file_opens_nothing(self):
         own, key = self.cell, self.bob_line.split()[-1]
         own.admit("", 1)
@@ -257,6 +290,7 @@ class Files(Scene):
             ("user", "line 1 is not ROLE"),
             (self.root_line.strip() + self.bob_line, "line 1 has two keys"),
             (f"{self.root_line.strip()}\r{self.bob_line}", "line 1 has two keys"),
+            (self.root_line + "everybody\n", "the line `everybody` must stand alone"),
         ]
         for cases in damage[:5], damage[5:10], damage[10:]:
             for number, (text, _) in zip(ALL, cases):
