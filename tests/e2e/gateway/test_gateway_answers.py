@@ -221,6 +221,8 @@ class Deployments(unittest.TestCase):
         sidecar, = yaml.safe_load(block.text)["spec"]["template"]["spec"]["initContainers"]
         self.assertEqual(sidecar["restartPolicy"], "Always")
         own, port, probe = self.enterContext(cell.Cell(1)), cell.free_ports(1), sidecar["startupProbe"]["httpGet"]
+        self.assertTrue(sidecar["volumeMounts"][0]["readOnly"])  # in place of which this file is private
+        pathlib.Path(own.top, "token").touch(0o600)
         pathlib.Path(own.top, "token").write_text("secret")
         command = shlex.join(sidecar["command"][1:] + sidecar["args"]).replace(f":{probe['port']}", f":{port}")
         self.assertIn("--state-dir " + sidecar["volumeMounts"][1]["mountPath"], command)

@@ -89,8 +89,8 @@ class Probe(unittest.TestCase):
 
         address = own.server(1).address
         cell.until(lambda: address in cause(Authorization="Bearer secret"), 20, "the cause names the server")
-        for headers in {}, {"Authorization": "Bearer wrong"}:
-            self.assertNotIn(address, cause(**headers))
+        self.assertNotIn(address, cause())
+        self.assertNotIn(address, cause(Authorization="Bearer wrong"))
 
 
 if __name__ == "__main__":
