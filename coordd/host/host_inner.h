@@ -57,7 +57,7 @@ void host_go_down(struct host *h);
 
 /* Returns whether the principal is a seat that the process does not know. */
 bool host_is_stranger(void *host, const char *principal);
-/* Returns why the sender of a STREAM_MESSAGE is refused as such a seat, or NULL. */
-const char *host_stranger_refusal(struct host *h, const struct replica_event *event);
+/* Sets the refusal of a STREAM_MESSAGE that such a seat may not send, and audits it. */
+void host_mark_stranger(struct host *h, struct replica_event *event);
 
 #endif

@@ -2,11 +2,9 @@
  * of a removed server.
  *
  * A new server must get in before it is known. So such a certificate may still ask for the status
- * and for the list of cells, as every certificate may, and it may try to join. A join needs a
- * token, and a rejoin needs the seat in the leader's settings. */
-#include <stdio.h>
-#include <stdlib.h>
-
+ * and for the list of cells (cell_listing.h), as every certificate may, and it may try to join. A
+ * join needs a token, and a rejoin needs the seat in the leader's settings. */
+#include "coord/v1/coord.pb-c.h"
 #include "coordd/host/host_inner.h"
 #include "coordd/state/who.h"
 
@@ -35,8 +33,6 @@ bool host_is_stranger(void *host, const char *principal)
 static bool is_for_newcomers(const Coord__V1__ExecuteRequest *m)
 {
     switch (m->request_case) {
-    case COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS:
-        return true;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_READ:
         return m->read->op_case == COORD__V1__READ__OP_STATUS && !m->read->status->activity;
     case COORD__V1__EXECUTE_REQUEST__REQUEST_ADMIN:
@@ -47,16 +43,19 @@ static bool is_for_newcomers(const Coord__V1__ExecuteRequest *m)
     }
 }
 
-const char *host_stranger_refusal(struct host *h, const struct replica_event *event)
+void host_mark_stranger(struct host *h, struct replica_event *event)
 {
     enum { REQUEST_BYTES_MAX = 4096 };
-    if (event->principal == NULL || !host_is_stranger(h, event->principal))
-        return NULL;
+    if (!host_is_stranger(h, event->principal))
+        return;
     Coord__V1__ExecuteRequest *m =
         event->stream_kind == REPLICA_STREAM_EXECUTE && event->bytes.length <= REQUEST_BYTES_MAX
             ? coord__v1__execute_request__unpack(NULL, event->bytes.length, event->bytes.data)
             : NULL;
     bool is_allowed = m != NULL && is_for_newcomers(m);
     coord__v1__execute_request__free_unpacked(m, NULL);
-    return is_allowed ? NULL : HOST_STRANGER_TEXT;
+    if (is_allowed)
+        return;
+    event->refusal = HOST_STRANGER_TEXT;
+    (void)host_audit_refusal(h, "call", event->principal, event->refusal);
 }

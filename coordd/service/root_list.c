@@ -17,19 +17,12 @@
 
 static char root[] = "/";
 
-/* A member that has joined cannot tell whether the cell is new, until it has applied its own
- * admission. That entry follows the list. */
-static bool may_be_new(const struct service *sv)
-{
-    const struct cell_member *self = cell_find(status_members(sv), sv->config->self);
-
-    return sv->config->is_new || (self != NULL && status_applied(sv) < self->joined_slot);
-}
-
+/* A member that has joined needs no check. It starts from a snapshot that has its own admission,
+ * and that entry follows the list. */
 bool root_list_is_awaited(const struct service *sv)
 {
-    return sv->config->requires_tls && state_is_unused(sv->state) &&
-           acl_find(sv->state, slice_of_string(root)) == NULL && may_be_new(sv);
+    return sv->config->is_new && state_is_unused(sv->state) &&
+           acl_find(sv->state, slice_of_string(root)) == NULL;
 }
 
 void root_list_propose(struct service *sv)

@@ -41,7 +41,8 @@ static bool intercept(void *context, const struct replica_event *event)
     struct backups *b = context;
 
     if (event->kind == REPLICA_EVENT_STREAM_MESSAGE && event->stream_kind == REPLICA_STREAM_EXECUTE)
-        return take_request(b, event->stream, event->principal, event->bytes);
+        return event->refusal == NULL &&
+               take_request(b, event->stream, event->principal, event->bytes);
     if (event->kind != REPLICA_EVENT_CHECKPOINT_READ || (event->token & BACKUP_TOKEN) == 0)
         return false;
     backup_feed_take(backup_download_feed(b->download), event);

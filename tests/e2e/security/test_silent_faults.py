@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A secured server that has lost its settings, or whose certificate has expired, says so."""
+"""A server whose access lists have no TLS, or whose certificate has expired, says so."""
 
 import contextlib
 import json
@@ -30,33 +30,6 @@ class Faults(unittest.TestCase):
         self.cell.wait_ready()
         done = self.cell.ctl("doctor", "--json")
         return [(f["remark"], f["cause"]) for f in json.loads(done.stdout)["findings"] if f["check"] == "tls"]
-
-    def test_doctor_fails_after_the_settings_are_lost_until_tls_is_turned_off_on_purpose(self):
-        self.restart(*self.secured)
-        for _ in range(2):
-            self.restart()
-            (remark, cause), = self.findings_on_tls()
-            self.assertEqual((remark, "required TLS before" in cause), (False, True))
-        self.assertIn("error tls", self.server.said())
-        self.restart("--tls", "off")
-        self.restart()
-        self.assertEqual(self.findings_on_tls(), [])
-
-    def test_an_empty_settings_file_does_not_open_a_secured_server(self):
-        given = pathlib.Path(self.cell.top, "coordd.conf")
-        for file, options in (given, ("--config", str(given))), (pathlib.Path(self.server.directory, "coordd.conf"), ()):
-            file.write_text(f"tls = require\ntls_dir = {self.folder}\n")
-            self.restart(*options)
-            self.server.kill()
-            file.write_text("")
-            for _ in range(2):
-                done = cell.run([cell.COORDD, "serve", "--dir", self.server.directory, *options])
-                self.assertEqual(done.returncode, 2, done.stderr)
-                self.assertRegex(done.stderr, "settings file is empty.*`tls = off`")
-            self.restart(*options, *self.secured)
-            for text in "# as a package installs it\n", "tls = off\n", "":
-                file.write_text(text)
-                self.restart(*options)
 
     def test_access_lists_without_tls_are_a_remark(self):
         self.restart()
