@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
 #include "tools/common/claims.h"
 #include "tools/common/json_forms.h"
@@ -12,13 +11,12 @@
 #include "tools/common/reader.h"
 #include "tools/common/units.h"
 #include "tools/common/walk.h"
+#include "tools/console/elections.h"
 
 enum {
-    PAGE_COUNT_MAX = 200, /* children, locks or sessions; `more` tells of further ones */
-    ELECTIONS_PAGE_COUNT_MAX = 50,
-    ELECTIONS_SEARCH_MS = 3000, /* each lock costs a request; then a page ends early */
-    CHANGES_COUNT_MAX = 500,    /* the latest are kept */
-    CHANGES_TRIES_MAX = 10,     /* then an older page is shown */
+    PAGE_COUNT_MAX = 200,    /* children, locks or sessions; `more` tells of further ones */
+    CHANGES_COUNT_MAX = 500, /* the latest are kept */
+    CHANGES_TRIES_MAX = 10,  /* then an older page is shown */
     STATUS_SAMPLE_FRESH_MS = 700,
     WRITER_CLOSE_MS = 2000,
 };
@@ -115,46 +113,9 @@ static coord_error get_locks(struct api *api, const struct api_request *q, cJSON
     return COORD_OK;
 }
 
-/* Adds the lock if it is held as an election. */
-static coord_error add_election(struct api *api, const struct api_request *q,
-                                const coord_lock_info *lock, cJSON *array)
-{
-    void *value;
-    size_t length;
-    char *path = walk_address(lock->path);
-    coord_error error = coord_leader(q->reader, path, api->deadline_ms, &value, &length, NULL);
-    free(path);
-    if (error != COORD_OK)
-        return error == COORD_ERR_NOT_HELD || error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    json_add_content(add_lock(api, q, lock, array), "content", value, length);
-    coord_free(value);
-    return COORD_OK;
-}
-
 static coord_error get_elections(struct api *api, const struct api_request *q, cJSON *out)
 {
-    const int64_t until_ns = lease_clock_ns() + ms_to_ns(ELECTIONS_SEARCH_MS);
-    cJSON *array = cJSON_AddArrayToObject(out, "locks");
-    coord_lock_listing *page = NULL;
-    const char *after = after_of(q);
-    coord_error error;
-    do {
-        coord_lock_listing *next = NULL;
-        error = coord_locks(q->reader, q->path, after, ELECTIONS_PAGE_COUNT_MAX, api->deadline_ms,
-                            &next);
-        coord_lock_listing_free(page);
-        page = next;
-        for (size_t i = 0; error == COORD_OK && i < page->count; i++)
-            if (page->locks[i].holders_count == 1 && page->locks[i].holders[0].exclusive)
-                error = add_election(api, q, &page->locks[i], array);
-        after = error == COORD_OK && page->more && page->count > 0
-                    ? page->locks[page->count - 1].path
-                    : NULL;
-    } while (after != NULL && cJSON_GetArraySize(array) < ELECTIONS_PAGE_COUNT_MAX &&
-             lease_clock_ns() < until_ns);
-    json_add_text(out, "next", after != NULL ? after : "");
-    coord_lock_listing_free(page);
-    return error;
+    return elections_add_json(out, q->reader, q->path, after_of(q), api->deadline_ms);
 }
 
 static coord_error get_sessions(struct api *api, const struct api_request *q, cJSON *out)

@@ -13,7 +13,7 @@ import subprocess
 import unittest
 import urllib.parse
 
-from support import cell, secure
+from support import cell, metrics, secure
 
 
 class Console:
@@ -116,14 +116,38 @@ class Http(unittest.TestCase):
         self.assertEqual(console.api("node", status=404, path=path)["error"], "NO_NODE")
         self.assertIn("path", console.api("node", status=400, path="relative")["text"])
 
-    def test_an_election_behind_many_locks_is_on_the_first_page(self):
+    def test_plain_locks_cost_the_list_of_elections_no_request(self):
+        own = self.enterContext(metrics.Plain(1, options=cell.STEADY))
+        console = Console(self, own)
+        groups = [[f"/crowd/{group}-{n}" for n in range(40)] for group in range(10)]
+        holders = [own.begin("lock", *paths, "--", "sh", "-c", "echo held; exec sleep 600") for paths in groups]
+        for holder in [self.enterContext(each) for each in (*holders, own.begin("elect", "/crowd/z", "--value", "v"))]:
+            holder.line()
+
+        def reads():
+            return metrics.scrape(own.servers[0])['coord_requests_total{kind="read"}']
+        before = reads()
+        page = console.api("elections", path="/")
+        self.assertIn(reads() - before, range(1, 6))
+        self.assertEqual(([(l["path"], l["content"]) for l in page["locks"]], page["next"]), ([("/crowd/z", "v")], ""))
+
+    def test_elections_come_in_pages(self):
+        console, paths = Console(self, self.cell), [f"/posts/{n:02}" for n in range(52)]
+        for leader in [self.enterContext(self.cell.begin("elect", path, "--value", path)) for path in paths]:
+            leader.line()
+        first = console.api("elections", path="/posts")
+        rest = console.api("elections", path="/posts", after=first["next"])
+        self.assertEqual([l["content"] for l in first["locks"] + rest["locks"]], paths)
+        self.assertEqual((len(first["locks"]), rest["next"]), (50, ""))
+
+    def test_candidates_behind_a_plain_holder_are_an_election_without_a_leader(self):
         console = Console(self, self.cell)
-        for group in "abc":
-            paths = [f"/crowd/{group}{n}" for n in range(40)]
-            self.enterContext(self.cell.begin("lock", *paths, "--", "sh", "-c", "echo held; exec sleep 600")).line()
-        self.enterContext(self.cell.begin("elect", "/crowd/z", "--value", "v")).line()
-        cell.until(lambda: [l["path"] for l in console.api("elections", path="/crowd")["locks"]] == ["/crowd/z"],
-                   20, "the election is shown")
+        for path, waiter in ("/blocked/lock", ["lock"]), ("/blocked/post", ["elect", "--value", "v"]):
+            self.enterContext(self.cell.begin("lock", path)).line()
+            self.enterContext(self.cell.begin(*waiter, path))
+            self.cell.wait_in_line(path)
+        self.assertEqual([(l["path"], "content" in l) for l in console.api("elections", path="/blocked")["locks"]],
+                         [("/blocked/post", False)])
 
     def test_locks_elections_and_sessions(self):
         console = Console(self, self.cell, "--write")
