@@ -1,5 +1,5 @@
 # The web console. It is a program of its own, so that coordctl does not load an HTTP library.
-set(files index.html style.css icon.svg dom.js charts.js views.js app.js)
+set(files index.html style.css icon.svg dom.js api.js charts.js views.js writes.js app.js)
 set(arrays "")
 set(rows "")
 foreach(file IN LISTS files)

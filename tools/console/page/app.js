@@ -1,10 +1,11 @@
-// Asks the console once a second while the page is visible, and handles keys, links and dialogs.
+// Asks the console once a second while the page is visible, and handles keys and links.
+import { get } from "./api.js";
 import { CHART_MS_MAX } from "./charts.js";
-import { h, plural, update, visible } from "./dom.js";
-import { childOf, link, parentOf, views } from "./views.js";
+import { $, h, plural, update, visible } from "./dom.js";
+import { link, parentOf, views } from "./views.js";
+import { ask, send } from "./writes.js";
 
 const REFRESH_MS = 1000;
-const $ = (selector) => document.querySelector(selector);
 const main = $("main"),
   dialog = $("dialog");
 const state = {
@@ -18,30 +19,7 @@ const state = {
 };
 let drawings = 0,
   drawnHash = null,
-  drawnView = null,
-  pending = null;
-
-// Ids and generations above 2^53 stay exact, as strings.
-const exact = (_, value, context) =>
-  typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? (context?.source ?? value) : value;
-
-async function get(route, query = {}, options = {}) {
-  const given = new URLSearchParams(
-    Object.entries(query).filter(([, value]) => value !== undefined),
-  );
-  const response = await fetch(`api/${route}?${given}`, options).catch(() => {
-    throw new Error(
-      "The console has stopped. Start it again with 'coordctl console', and open the new address.",
-    );
-  });
-  const text = await response.text();
-  const answer =
-    response.headers.get("Content-Type") === "application/json"
-      ? JSON.parse(text, exact)
-      : { text };
-  if (!response.ok) throw new Error(visible(answer.text));
-  return answer;
-}
+  drawnView = null;
 
 // ---- drawing ----
 
@@ -119,48 +97,6 @@ function navigate() {
   if (state.pulse) draw();
 }
 
-// ---- writing ----
-
-function ask(request) {
-  const { route, path, generation } = request,
-    fields = dialog.querySelector("form").elements;
-  const verb = { put: generation ? "Save" : "Create", delete: "Delete", revoke: "Revoke" }[route];
-  const question = {
-    Save: "Edit",
-    Create: "New node in",
-    Delete: "Delete",
-    Revoke: "Take the lock from the holder of",
-  }[verb];
-  pending = request;
-  $("#question").textContent = `${question} ${visible(path)}`;
-  $("dialog .primary").textContent = verb;
-  $("dialog [role=alert]").textContent = "";
-  fields.name.parentNode.hidden = !(fields.name.required = verb === "Create");
-  fields.content.parentNode.hidden = route !== "put";
-  fields.name.value = "";
-  fields.content.value = request.content ?? "";
-  dialog.showModal();
-}
-
-async function send(fields) {
-  const { route, generation, sequencer } = pending;
-  const path = generation === 0 ? childOf(pending.path, fields.name.value) : pending.path;
-  try {
-    await get(
-      route,
-      { path, generation },
-      { method: "POST", body: sequencer ?? fields.content.value },
-    );
-  } catch (error) {
-    $("dialog [role=alert]").textContent = error.message;
-    return;
-  }
-  dialog.close();
-  if (route !== "revoke")
-    location.hash = link("tree", { path: route === "delete" ? parentOf(path) : path });
-  draw();
-}
-
 // ---- input ----
 
 function togglePause() {
@@ -187,7 +123,7 @@ addEventListener("click", ({ target }) => {
 
 addEventListener("submit", (event) => {
   event.preventDefault();
-  if (dialog.contains(event.target)) return send(event.target.elements);
+  if (dialog.contains(event.target)) return send(event.target.elements).then(draw);
   const { name, value } = event.target.elements[0];
   location.hash = link(
     state.view,

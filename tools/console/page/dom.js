@@ -3,6 +3,8 @@
 
 const SVG = new Set(["svg", "path"]);
 
+export const $ = (selector) => document.querySelector(selector);
+
 function setAttribute(element, name, value) {
   if (name === "style")
     element.style.cssText = value; // the policy forbids the attribute
