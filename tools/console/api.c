@@ -40,6 +40,35 @@ static cJSON *add_lock(struct api *api, const struct api_request *q, const coord
     return claims_add_json(array, claims_count(q->reader, lock, api->deadline_ms));
 }
 
+/* An empty listing is a cheap read that needs a leader, but no right. */
+static coord_error get_ping(struct api *api, const struct api_request *q, cJSON *out)
+{
+    (void)out;
+    coord_session_listing *page = NULL;
+    coord_error error = coord_sessions(q->reader, UINT64_MAX, 1, api->deadline_ms, &page);
+    coord_session_listing_free(page);
+    return error;
+}
+
+/* Leaves out what the cell has not told, which would otherwise look like empty lists. */
+static cJSON *pulse_json(const struct api *api)
+{
+    cJSON *pulse = status_sample_json(&api->sample);
+    cJSON_DeleteItemFromObject(pulse, "time_ms");
+    json_add_u64(pulse, "time_ms", (uint64_t)api->sample_ms);
+    if (api->sample.pages_count == 0) {
+        cJSON_DeleteItemFromObject(pulse, "locks_count");
+        cJSON_DeleteItemFromObject(pulse, "waiters_count");
+        cJSON_DeleteItemFromObject(pulse, "contended_locks");
+    }
+    if (api->sample.activity == NULL) {
+        cJSON_DeleteItemFromObject(pulse, "busiest_sessions");
+        cJSON_DeleteItemFromObject(pulse, "busiest_paths");
+        cJSON_DeleteItemFromObject(pulse, "slowest_writes");
+    }
+    return pulse;
+}
+
 static coord_error get_sample(struct api *api, const struct api_request *q, cJSON *out)
 {
     (void)q;
@@ -48,7 +77,7 @@ static coord_error get_sample(struct api *api, const struct api_request *q, cJSO
         status_sample_take(&api->sample);
         api->sample_ms = kernel_unix_ms();
     }
-    cJSON_AddItemToObject(out, "pulse", status_sample_json(&api->sample));
+    cJSON_AddItemToObject(out, "pulse", pulse_json(api));
     pthread_mutex_unlock(&api->mutex);
     json_add_text(out, "root", paths_inside(api->root));
     json_add_bool(out, "writable", api->writable);
@@ -224,11 +253,12 @@ static coord_error post_revoke(struct api *api, const struct api_request *q, cJS
 /* ---- routes ---- */
 
 static const struct api_route routes[] = {
-    {"pulse", false, get_sample},        {"node", false, get_node},
-    {"children", false, get_children},   {"locks", false, get_locks},
-    {"elections", false, get_elections}, {"sessions", false, get_sessions},
-    {"changes", false, get_changes},     {"put", true, post_put},
-    {"delete", true, post_delete},       {"revoke", true, post_revoke},
+    {"ping", false, get_ping},         {"pulse", false, get_sample},
+    {"node", false, get_node},         {"children", false, get_children},
+    {"locks", false, get_locks},       {"elections", false, get_elections},
+    {"sessions", false, get_sessions}, {"changes", false, get_changes},
+    {"put", true, post_put},           {"delete", true, post_delete},
+    {"revoke", true, post_revoke},
 };
 
 const struct api_route *api_find(const char *name)
@@ -261,6 +291,7 @@ coord_error api_answer(struct api *api, const struct api_route *route, const str
         error = route->answer(api, &inside, out);
     if (error != COORD_OK)
         add_error(out, error);
+    json_add_u64(out, "time_ms", (uint64_t)kernel_unix_ms());
     (void)coord_session_close(own, api->deadline_ms);
     free(path);
     return error;

@@ -41,7 +41,8 @@ struct api_route {
 
 /* NULL if there is none. */
 const struct api_route *api_find(const char *name);
-/* Sets `error` to the name of the error, and `text` to its cause, unless it returns COORD_OK. */
+/* Sets `time_ms` to the Unix time of the answer. Sets `error` to the name of the error, and `text`
+ * to its cause, unless it returns COORD_OK. */
 coord_error api_answer(struct api *api, const struct api_route *route, const struct api_request *q,
                        cJSON *out);
 

@@ -217,6 +217,7 @@ class Rights(unittest.TestCase):
         console = Console(self, own, "--write", "--tls-dir", str(certs.user("bob")))
         self.assertEqual([c["name"] for c in console.api("children", path="/")["children"]], ["open"])
         self.assertEqual(console.api("node", status=403, path="/secret")["error"], "PERMISSION")
+        self.assertNotIn("error", Console(self, own, "--tls-dir", str(certs.user("eve")), "/secret").api("ping"))
         self.assertNotIn("secret", json.dumps(console.api("changes", path="/", after=0)))
         self.assertIn("bob", console.api("put", b"x", 403, path="/new", generation=0)["text"])
 

@@ -51,6 +51,13 @@ class Browser:
     def open(self, address: str) -> None:
         self._call("/url", url=address)
 
+    def new_window(self) -> str:
+        """Unlike a tab, it stays visible while another one is used."""
+        return str(self._call("/window/new", type="window")["handle"])
+
+    def switch_to(self, window: str) -> None:
+        self._call("/window", handle=window)
+
     def value(self, expression: str) -> Any:
         return self._call("/execute/sync", script=f"return {expression}", args=[])
 
@@ -58,12 +65,22 @@ class Browser:
         strokes = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
         self._call("/actions", actions=[{"type": "key", "id": "keyboard", "actions": strokes}])
 
+    def click(self, label: str) -> None:
+        """Clicks the button with that text, once it is there. An open dialog covers all others."""
+        scope = "(document.querySelector('dialog[open]') ?? document)"
+        button = f"[...{scope}.querySelectorAll('button')].find(b => b.textContent === {json.dumps(label)})"
+        cell.until(lambda: self.value(f"(b => (b?.focus(), b?.click(), !!b))({button})"), 30, f"there is a button {label}")
+
+    def text(self, selector: str) -> str:
+        """The texts of all such elements, with commas between them. It leaves out those with the attribute `hidden`."""
+        found = f"[...document.querySelectorAll({json.dumps(selector)})]"
+        return str(self.value(f"{found}.filter(e => !e.hidden).map(e => e.textContent).join()"))
+
     def shows(self, text: str, selector: str = "main") -> None:
-        expression = f"[...document.querySelectorAll({json.dumps(selector)})].map(e => e.textContent).join()"
         try:
-            cell.until(lambda: text in self.value(expression), 30, f"{selector} shows {text}")
+            cell.until(lambda: text in self.text(selector), 30, f"{selector} shows {text}")
         except AssertionError as error:
-            raise AssertionError(f"{error}: {self.value(expression)[:500]!r} {self.errors()}") from None
+            raise AssertionError(f"{error}: {self.text(selector)[:500]!r} {self.errors()}") from None
 
     def errors(self) -> list[str]:
         """Exceptions and violations of the content policy since the last call."""

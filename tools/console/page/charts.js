@@ -1,5 +1,5 @@
 // Line charts and stacked bars.
-import { h, span } from "./dom.js";
+import { h, span, time } from "./dom.js";
 
 export const CHART_MS_MAX = 300000; // older samples are dropped
 const CHART_MS_MIN = 30000,
@@ -14,12 +14,13 @@ function roundUp(value) {
   return power * [1, 2, 4, 6, 8, 10].find((step) => step * power >= value);
 }
 
-// The runs of points between missing values and pauses.
+// The runs of points between unknown values and pauses.
 function runs(samples, value) {
   const found = [];
   let last = -Infinity;
   for (const sample of samples) {
-    if (value(sample) === null) continue;
+    if (value(sample) === undefined) last = -Infinity;
+    if (!Number.isFinite(value(sample))) continue;
     if (sample.at - last > GAP_MS) found.push([]);
     found.at(-1).push(sample);
     last = sample.at;
@@ -27,17 +28,19 @@ function runs(samples, value) {
   return found;
 }
 
-// Each of `series` is {label, colour, value}; value(sample) may be null.
-export function chart(title, samples, series, format) {
-  const end = samples.at(-1)?.at ?? 0,
-    length = Math.max(CHART_MS_MIN, end - (samples[0]?.at ?? 0));
+// Each of `series` is {label, colour, value}. value(sample) is undefined if it is unknown, and null
+// if there was nothing to measure. The chart ends at the present.
+export function chart(title, { samples, paused }, series, format) {
+  const end = Date.now(),
+    length = Math.max(CHART_MS_MIN, end - (samples[0]?.at ?? end));
+  const ends = paused ? [time(end - length), time(end)] : [`${span(length)} ago`, "now"];
   const top = roundUp(
     Math.max(2, ...samples.flatMap((s) => series.map(({ value }) => value(s) ?? 0))),
   );
   const x = (s) => (WIDTH * (1 - (end - s.at) / length)).toFixed(1);
   const latest = ({ label, value }) => {
-    const now = samples.length ? value(samples.at(-1)) : null;
-    return `${label} ${now === null ? "–" : format(now)}`;
+    const now = value(samples.at(-1) ?? {});
+    return `${label} ${Number.isFinite(now) ? format(now) : "–"}`;
   };
   const paths = series.map(({ colour, value }) => {
     const all = runs(samples, value);
@@ -77,7 +80,7 @@ export function chart(title, samples, series, format) {
         h("span", { style: `top: ${100 - 100 * share}%` }, share ? format(top * share) : "0"),
       ),
     ),
-    h("div.axis", h("span", `${span(length)} ago`), h("span", "now")),
+    h("div.axis", h("span", ends[0]), h("span", ends[1])),
   );
 }
 

@@ -1,10 +1,12 @@
 // The views. Each takes the state of app.js and `get`, which asks the API, and returns elements.
+// A list that is missing is unknown, never empty. Durations count up to the time of their answer.
 import { bar, chart, legend } from "./charts.js";
 import { bytes, h, micros, name, number, plural, span, time, visible } from "./dom.js";
 
 const CLAIMS_SHOWN_MAX = 12,
   CHANGES_KEPT_MAX = 300,
-  CHANGES_FETCHED_MAX = 200;
+  CHANGES_FETCHED_MAX = 200,
+  NAME_BYTES_MAX = 255;
 
 export const link = (view, query = {}) =>
   `#${view}?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`;
@@ -13,6 +15,7 @@ export const childOf = (path, child) => `${path === "/" ? "" : path}/${child}`;
 
 const pill = (tone, text) => h(`span.pill.${tone}`, text);
 const empty = (text) => h("p.empty", text);
+const unknown = () => empty("Unknown. The cell has not reported this.");
 const card = (title, extras, ...body) =>
   h("section.card", h("div.head", h("h2", title), extras), body);
 const facts = (pairs) =>
@@ -22,8 +25,9 @@ const facts = (pairs) =>
   );
 const pathLink = (path) => h("a", { href: link("tree", { path }), "data-row": "" }, name(path));
 const process = (who) => `${visible(who.host)} · pid ${who.pid}`;
-const action = (label, data) =>
-  h("button", { "data-action": data.route, "data-json": JSON.stringify(data) }, label);
+// `write` has the verb and the path, and what else writes.js needs for that verb.
+const action = (label, write) =>
+  h("button", { "data-action": "write", "data-json": JSON.stringify(write) }, label);
 const search = (label, field, value) =>
   h(
     "form",
@@ -47,6 +51,7 @@ const pager = (first, next) =>
   null;
 
 function table(titles, rows, none) {
+  if (!rows) return unknown();
   if (!rows.length) return empty(none);
   return h(
     "div.scroll",
@@ -72,15 +77,21 @@ function table(titles, rows, none) {
   );
 }
 
-function content(node) {
-  if (node.content_base64 !== undefined)
-    return [h("p.dim", "Binary, shown as base64:"), h("pre", { tabindex: 0 }, node.content_base64)];
-  return node.content === ""
+// The one kind of line end in a text. Undefined if it has several, or a CR on its own.
+const lineEndOf = (text) =>
+  !text.includes("\r") ? "\n" : /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : "\r\n";
+
+export function content({ content: text, content_base64: base64 }) {
+  if (base64 !== undefined)
+    return [h("p.dim", "Binary, shown as base64:"), h("pre", { tabindex: 0 }, base64)];
+  return text === ""
     ? empty("The value is empty.")
-    : h("pre", { tabindex: 0 }, visible(node.content));
+    : h("pre", { tabindex: 0 }, visible(text.replaceAll(lineEndOf(text) ?? "\n", "\n")));
 }
 
 // ---- locks ----
+
+const claimant = (c) => (c.kept ? `kept by ${visible(c.principal)}` : process(c));
 
 function claims(list, count, holds, now, verb) {
   const shown = list
@@ -89,7 +100,7 @@ function claims(list, count, holds, now, verb) {
       h(
         holds ? "li.holder" : "li.waiter",
         holds ? null : `${i + 1}. `,
-        c.kept ? `kept by ${visible(c.principal)}` : process(c),
+        claimant(c),
         h(
           "small",
           `${verb}${c.mode === "shared" ? " shared" : ""} for ${span(now - c.since_ms)} · session ${c.session}`,
@@ -101,28 +112,32 @@ function claims(list, count, holds, now, verb) {
   return [shown, count > shown.length && h("li", `and ${number(count - shown.length)} more`)];
 }
 
-function lock(state, l, isElection) {
-  const now = state.pulse.time_ms,
-    isExclusive = l.holders[0]?.mode === "exclusive";
+function revoke({ path, sequencer, holders: [c] }) {
+  const kept = c.kept ? ` It is ${claimant(c)}.` : "";
+  const explanation = `This takes the lock from process ${c.pid} on the host ${visible(c.host)}, session ${c.session}.${kept}`;
+  return action("Revoke", { verb: "Revoke", path, sequencer, explanation });
+}
+
+function lock(state, l, now, isElection) {
+  const hasLeader = isElection && (l.content ?? l.content_base64) !== undefined;
   return h(
     "div.lock",
     h(
       "div.head",
       pathLink(l.path),
+      isElection && !hasLeader && pill("bad", "no leader"),
       l.delay_left_ms > 0 && pill("warn", `delayed for ${span(l.delay_left_ms)}`),
       l.waiters_count > 0 &&
         pill(
           "warn",
           isElection ? plural(l.waiters_count, "candidate") : `${number(l.waiters_count)} waiting`,
         ),
-      state.writable &&
-        isExclusive &&
-        action("Revoke", { route: "revoke", path: l.path, sequencer: l.sequencer }),
+      state.writable && l.holders[0]?.mode === "exclusive" && revoke(l),
     ),
-    isElection && content(l),
+    hasLeader && content(l),
     h(
       "ul.queue",
-      claims(l.holders, l.holders_count, true, now, isElection ? "leads" : "holds"),
+      claims(l.holders, l.holders_count, true, now, hasLeader ? "leads" : "holds"),
       claims(l.waiters, l.waiters_count, false, now, "waits"),
     ),
   );
@@ -131,14 +146,14 @@ function lock(state, l, isElection) {
 const lockList = (view, title, none) => async (state, get) => {
   const path = state.query.path ?? state.root,
     { after } = state.query;
-  const page = await get(view, { path, after }).catch((error) => ({ locks: [], error }));
+  const page = await get(view, { path, after });
   return [
     card(
       title,
       search("Below path", "path", path),
-      page.locks.length
-        ? page.locks.map((l) => lock(state, l, view === "elections"))
-        : empty(page.error?.message ?? (page.next ? "None on this page." : none)),
+      page.locks?.length
+        ? page.locks.map((l) => lock(state, l, page.time_ms, view === "elections"))
+        : empty(page.text ?? (page.next ? "None on this page." : none)),
       pager(after && link(view, { path }), page.next && link(view, { path, after: page.next })),
     ),
   ];
@@ -183,7 +198,7 @@ function busiest(title, column, entries, label) {
     table(
       [column, "", "Requests/s"],
       entries
-        .slice(0, 6)
+        ?.slice(0, 6)
         .map((e) => [
           label(e),
           bar([["teal", e.requests_per_s]], entries[0].requests_per_s, "share"),
@@ -206,7 +221,7 @@ function slowest(writes) {
     parts.map(([colour, part]) => legend(colour, part)),
     table(
       ["Write", "Time", "Where it went", "Session", "Age"],
-      writes.map((w) => [
+      writes?.map((w) => [
         [h("span.dim", `${w.op} `), w.path ? pathLink(w.path) : null],
         micros(w.total_us),
         bar(
@@ -222,15 +237,28 @@ function slowest(writes) {
   );
 }
 
-function overview({ pulse, samples, ...state }) {
+function contended(state, pulse) {
+  if (!pulse.contended_locks) return unknown();
+  if (pulse.contended_locks.length)
+    return pulse.contended_locks.slice(0, 5).map((l) => lock(state, l, pulse.time_ms, false));
+  return empty(
+    pulse.more_locks
+      ? `Nobody waits for the first ${number(pulse.locks_count)} locks.`
+      : "Nobody waits for a lock.",
+  );
+}
+
+function overview(state) {
+  const pulse = state.pulse ?? {};
   const { status, rates } = pulse,
     leader = status?.members.find(({ id }) => id === status.leader);
+  const measured = (us) => (us === 0 ? null : us); // 0: there was no write
   const tile = (label, value, format = number) =>
     h("div", h("span.dim", label), h("b", value === undefined ? "–" : format(value)));
   return [
     h(
       "div.stack",
-      (pulse.findings.length > 0 &&
+      (pulse.findings?.length > 0 &&
         card(
           "Needs attention",
           null,
@@ -252,22 +280,18 @@ function overview({ pulse, samples, ...state }) {
         tile("Write p99", rates?.write_p99_us || undefined, micros),
         tile("Nodes", leader?.nodes_count),
         tile("Sessions", leader?.sessions_count),
-        tile(
-          "Locks",
-          leader && pulse.locks_count,
-          (n) => number(n) + (pulse.more_locks ? "+" : ""),
-        ),
+        tile("Locks", pulse.locks_count, (n) => number(n) + (pulse.more_locks ? "+" : "")),
       ),
     ),
     h(
       "div.members",
-      status?.members.map((m) => member(pulse, m)),
+      status?.members.map((m) => member(pulse, m)) ?? card("Members", null, unknown()),
     ),
     h(
       "div.pair",
       chart(
         "Requests per second",
-        samples,
+        state,
         [
           { label: "reads", colour: "blue", value: (s) => s.reads_per_s },
           { label: "writes", colour: "teal", value: (s) => s.writes_per_s },
@@ -276,25 +300,15 @@ function overview({ pulse, samples, ...state }) {
       ),
       chart(
         "Write latency",
-        samples,
+        state,
         [
-          { label: "p99", colour: "gold", value: (s) => s.write_p99_us || null },
-          { label: "median", colour: "teal", value: (s) => s.write_p50_us || null },
+          { label: "p99", colour: "gold", value: (s) => measured(s.write_p99_us) },
+          { label: "median", colour: "teal", value: (s) => measured(s.write_p50_us) },
         ],
         micros,
       ),
     ),
-    card(
-      "Contended locks",
-      h("a", { href: "#locks" }, "All locks"),
-      pulse.contended_locks.length
-        ? pulse.contended_locks.slice(0, 5).map((l) => lock({ pulse, ...state }, l, false))
-        : empty(
-            pulse.more_locks
-              ? `Nobody waits for the first ${number(pulse.locks_count)} locks.`
-              : "Nobody waits for a lock.",
-          ),
-    ),
+    card("Contended locks", h("a", { href: "#locks" }, "All locks"), contended(state, pulse)),
     h(
       "div.pair",
       busiest("Busiest paths", "Path", pulse.busiest_paths, (e) => pathLink(e.path)),
@@ -302,7 +316,8 @@ function overview({ pulse, samples, ...state }) {
         "Busiest sessions",
         "Session",
         pulse.busiest_sessions,
-        (e) => `${e.session} · ${e.host === undefined ? "ended" : process(e)}`,
+        (e) =>
+          `${e.session} · ${e.host !== undefined ? process(e) : pulse.missing ? "unknown" : "ended"}`,
       ),
     ),
     slowest(pulse.slowest_writes),
@@ -323,29 +338,37 @@ function crumbs(path) {
   );
 }
 
-function details(state, path, node) {
-  // A text area would turn CR into LF.
+// A text area turns every line end into LF, so only one kind can be put back.
+function details(state, path, node, after) {
   const generation = node.content_generation,
-    isEditable = node.content !== undefined && !node.content.includes("\r");
+    isBinary = node.content === undefined,
+    lineEnd = isBinary ? undefined : lineEndOf(node.content);
+  const obstacle = isBinary
+    ? "This value cannot be edited here, because it is not text."
+    : "This value cannot be edited here, because the editor would change its mixed line ends or lone CRs.";
+  const next = link("tree", { path: parentOf(path), after });
   return h(
     "div.stack",
     card(
       "Value",
       state.writable && [
-        isEditable && action("Edit", { route: "put", path, generation, content: node.content }),
-        !node.ephemeral && action("New child", { route: "put", path, generation: 0 }),
-        path !== "/" && action("Delete", { route: "delete", path, generation }),
+        lineEnd &&
+          action("Edit", { verb: "Save", path, generation, content: node.content, lineEnd }),
+        !node.ephemeral && action("New child", { verb: "Create", path, generation: 0 }),
+        path !== "/" && action("Delete", { verb: "Delete", path, generation, next }),
       ],
       content(node),
+      state.writable && !lineEnd && h("p.dim", `${obstacle} Use 'coordctl put'.`),
       facts([
         ["Size", bytes(node.content_bytes)],
+        lineEnd === "\r\n" && ["Line ends", "CRLF"],
         ["Generation", String(generation)],
         ["Modified", time(node.modified_ms)],
         ["Created", time(node.created_ms)],
         node.ephemeral && ["Ephemeral", `of session ${node.owner_session}`],
       ]),
     ),
-    node.locks.map((l) => card("Lock", null, lock(state, l, false))),
+    node.locks.map((l) => card("Lock", null, lock(state, l, node.time_ms, false))),
   );
 }
 
@@ -356,30 +379,33 @@ function justBefore(text) {
   const lower =
     { 0x20: "", 0x30: ".\u{10ffff}", 0xa0: "~\u{10ffff}" }[last] ??
     `${String.fromCodePoint(last - 1)}\u{10ffff}`;
-  return letters.join("") + lower;
+  const start = letters.join("");
+  return new Blob([start, lower]).size <= NAME_BYTES_MAX ? start + lower : start;
 }
 
-// A node without children is shown among its siblings.
+// A node without children is shown among its siblings, on a page that has it.
 async function tree(state, get) {
   const path = state.query.path ?? state.root,
     { from } = state.query;
-  const node = await get("node", { path }).catch((error) => ({ error }));
+  const node = await get("node", { path });
   const folder = node.children_count > 0 ? path : parentOf(path);
-  const after = state.query.after ?? (from && justBefore(from));
-  const page = await get("children", { path: folder, after }).catch((error) => ({
-    children: [],
-    error,
-  }));
-  const rows = page.children.map((c) =>
+  const isSelected = (c) => childOf(folder, c.name) === path;
+  let after = state.query.after ?? (from && justBefore(from));
+  let page = await get("children", { path: folder, after });
+  if (!node.error && folder !== path && !page.children?.some(isSelected)) {
+    after = justBefore(path.slice(path.lastIndexOf("/") + 1));
+    page = await get("children", { path: folder, after });
+  }
+  const rows = (page.children ?? []).map((c) =>
     h(
       "a",
       {
         href: link("tree", {
           path: childOf(folder, c.name),
-          ...(c.children_count ? {} : { after: state.query.after, from }),
+          ...(c.children_count ? {} : { after, from }),
         }),
         "data-row": "",
-        "aria-current": childOf(folder, c.name) === path && "true",
+        "aria-current": isSelected(c) && "true",
       },
       name(c.name),
       c.ephemeral && pill("info", "ephemeral"),
@@ -395,13 +421,13 @@ async function tree(state, get) {
       card(
         ["In ", name(folder)],
         search("Jump to name", "from", from ?? ""),
-        h("div.children", rows.length ? rows : empty(page.error?.message ?? "No nodes here.")),
+        h("div.children", rows.length ? rows : empty(page.text ?? "No nodes here.")),
         pager(
           after && link("tree", { path: folder }),
           page.more && link("tree", { path: folder, after: page.children.at(-1)?.name }),
         ),
       ),
-      node.error ? card("Value", null, empty(node.error.message)) : details(state, path, node),
+      node.error ? card("Value", null, empty(node.text)) : details(state, path, node, after),
     ),
   ];
 }
@@ -411,6 +437,7 @@ async function tree(state, get) {
 async function sessions(state, get) {
   const { after } = state.query,
     page = await get("sessions", { after });
+  if (page.error) return [card("Sessions", null, empty(page.text))];
   return [
     card(
       "Sessions",
@@ -421,7 +448,7 @@ async function sessions(state, get) {
           [`${s.session} `, s.killed && pill("bad", "killed"), s.kept && pill("info", "kept lock")],
           process(s),
           visible(s.principal),
-          span(state.pulse.time_ms - s.opened_ms),
+          span(page.time_ms - s.opened_ms),
           span(s.lease_left_ms),
           number(s.locks_count),
           number(s.waits_count),
@@ -440,12 +467,12 @@ async function sessions(state, get) {
 // Each round fetches at most the latest CHANGES_FETCHED_MAX revisions, and marks a gap before them.
 async function changes(state, get) {
   const path = state.query.path ?? state.root,
-    newest = state.pulse.status?.revision ?? 0;
+    newest = state.pulse?.status?.revision ?? 0;
   if (state.feed?.path !== path) state.feed = { path, revision: null, events: [] };
   const feed = state.feed,
     seen = feed.revision;
   const after = Math.max(seen ?? 0, newest - CHANGES_FETCHED_MAX, 0);
-  const page = await get("changes", { path, after }).catch((error) => ({ error }));
+  const page = await get("changes", { path, after });
   if (!page.error && feed.revision === seen) {
     const gap = seen !== null && (after > seen || page.skipped) ? [{ gap: true }] : [];
     feed.events = [...page.events.reverse(), ...gap, ...feed.events].slice(0, CHANGES_KEPT_MAX);
@@ -457,7 +484,7 @@ async function changes(state, get) {
       "Changes, newest first",
       search("Below path", "path", path),
       page.error
-        ? empty(page.error.message)
+        ? empty(page.text)
         : table(
             ["Change", "Path", "Revision", "Time"],
             feed.events.map((e) =>
@@ -480,7 +507,7 @@ export const views = {
   overview,
   tree,
   locks: lockList("locks", "Locks", "No lock is held."),
-  elections: lockList("elections", "Elections", "No election has a leader."),
+  elections: lockList("elections", "Elections", "No election has a leader or a candidate."),
   sessions,
   changes,
 };
