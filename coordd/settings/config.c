@@ -266,12 +266,17 @@ static enum err take_tls(const char *mode, const char *members, struct tls_confi
     return settings_refuse(why, "tls: expected off, allow or require, not '%.64s'", mode);
 }
 
+/* An access list accepts each name that passes. */
 static enum err check_first_admin(const char *name, char *why)
 {
-    const char *wrong = name[0] == '\0' ? NULL : who_check(slice_of_string(name));
-    if (wrong == NULL && strpbrk(name, " \t,") != NULL)
-        wrong = "who: expected one name, or a prefix with *";
-    return wrong == NULL ? ERR_OK : settings_refuse(why, "first_admin%s", wrong + strlen("who"));
+    bool is_name = strlen(name) <= WHO_BYTES_MAX;
+    for (const char *c = name; *c != '\0'; c++)
+        is_name &= isgraph((unsigned char)*c) && *c != '*' && *c != ',';
+    return is_name ? ERR_OK
+                   : settings_refuse(why,
+                                     "first_admin: expected one user's name of at most %d ASCII "
+                                     "characters, not '%.64s'",
+                                     WHO_BYTES_MAX, name);
 }
 
 static enum err check_listen(const char *key, const char *text, char *why)

@@ -54,7 +54,7 @@ struct serve_config {
     struct backup_config backup;
     struct seats_config seating;
     struct tls_config tls;
-    char first_admin[SETTING_TEXT_BYTES_MAX];    /* a pattern of state/who.h, or empty */
+    char first_admin[SETTING_TEXT_BYTES_MAX];    /* a user's name, or empty */
     char metrics_listen[SETTING_TEXT_BYTES_MAX]; /* empty: off */
     enum log_style log_style;
     uint64_t connections; /* 0: from the machine's memory */
