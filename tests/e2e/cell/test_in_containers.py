@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """What programs meet in containers: being process 1, Secrets, and published ports."""
 
+import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -52,6 +54,13 @@ class InContainers(unittest.TestCase):
             (folder / "key.pem").touch(0o600)
             (folder / "key.pem").write_bytes((folder / "tls.key").read_bytes())
             self.assertEqual(own.ok("get", "/ready").strip(), "1")
+
+    def test_the_images_default_command_prints_the_usage_and_makes_no_cell(self):
+        text = pathlib.Path(cell.ROOT, "tools/container/Containerfile").read_text()
+        done = cell.run(json.loads(re.search(r"(?m)^CMD (.*)", text)[1]), 10, cwd=self.top,
+                        env={"PATH": f"{cell.BIN}:{os.environ['PATH']}", "HOME": self.top})
+        self.assertEqual((done.returncode, os.listdir(self.top)), (0, []))
+        self.assertRegex(done.stdout, "^usage: coordd ")
 
     def test_dev_listens_on_all_addresses_only_if_asked(self):
         for options in [], ["--all-addresses"]:
