@@ -121,12 +121,13 @@ def _unpack_image(path: pathlib.Path, folder: pathlib.Path) -> Any:
 
 
 def image(release: Release, folder: pathlib.Path) -> None:
-    """No container runtime is at hand. The default command runs on the image's files, in a network and with processes of its own."""
+    """No container runtime is at hand. The commands run on the image's files, in a network and with processes of their own."""
     config, is_root = _unpack_image(release.image, folder), os.geteuid() == 0
     user = [f"--{kind}={number}" for kind, number in zip(("setuid", "setgid"), config["User"].split(":")) if is_root]
     inside = shlex.join(["env", "-i", *config["Env"], "unshare", "--root=root", f"--wd={config['WorkingDir']}", *user])
     script = f"""PATH=$PATH:/usr/sbin; ip link set lo up; mount --rbind /dev root/dev
-        {inside} {shlex.join(config["Cmd"])} >server.log 2>&1 &
+        timeout {READY_S} {inside} {shlex.join(config["Cmd"])} | grep '^usage: coordd '
+        {inside} coordd dev >server.log 2>&1 &
         timeout {READY_S} sh -c 'until grep -qsx ready server.log; do sleep 0.1; done' || cat server.log
         {inside} coordctl lock --once-at @daily --zone Europe/Berlin /jobs/report -- coordctl locks"""
     _expect("/jobs/report", folder, "unshare", *([] if is_root else ["--map-root-user"]), "--net", "--pid", "--kill-child",
@@ -228,17 +229,19 @@ def chart(release: Release, folder: pathlib.Path) -> None:
     import yaml  # it may have been installed since this program started
 
     archive, port = one(release.files, "coord-[0-9]*.tgz"), _free_ports(2)
-    run(release.helm, "lint", "--strict", archive, cwd=folder)
-    run(release.helm, "template", "coord", archive, "--set", "replicas=1,settings.wait=2s", "--output-dir", folder, cwd=folder)
+    values, tls = ("--set", "replicas=1,settings.wait=2s,tls.secret=coord-tls"), folder / "certs/member-1"
+    run(_venv(release) / "coordctl", "cert", "new", tls.parent, "--members", 1)
+    run(release.helm, "lint", "--strict", archive, *values, cwd=folder)
+    run(release.helm, "template", "coord", archive, *values, "--output-dir", folder, cwd=folder)
     objects = {each["kind"]: each for path in folder.rglob("*.yaml") for each in yaml.safe_load_all(path.read_text("utf-8")) if each}
     container, = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"]
     if container["image"].rpartition(":")[2] != release.version.removesuffix("-dev"):
         raise Refused(f"the chart names the image {container['image']}")
-    settings = re.sub(r"[\w.-]+:7400\b", f"127.0.0.1:{port}", objects["ConfigMap"]["data"]["coordd.conf"])
+    settings = re.sub(r"[\w.-]+:7400\b", f"127.0.0.1:{port}", objects["ConfigMap"]["data"]["coordd.conf"]).replace("/etc/coord-tls", str(tls))
     (folder / "coordd.conf").write_text(re.sub(r"[\w.-]+:7480\b", f"127.0.0.1:{port + 1}", settings), "utf-8")
     program, *words = (re.sub("^/(var/lib|etc)/coord", lambda _: str(folder), word) for word in container["command"])
     with _server(folder, " started ", _venv(release) / program, *words, "--seat", 1):  # a pod knows it from its host name
-        _expect(GRANTED, folder, _venv(release) / "coordctl", "--deadline", f"{READY_S}s", *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}")
+        _expect(GRANTED, folder, _venv(release) / "coordctl", "--deadline", f"{READY_S}s", *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
 
 
 def site(release: Release, folder: pathlib.Path) -> None:

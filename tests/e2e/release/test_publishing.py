@@ -36,8 +36,7 @@ class Publishing(manual.Page):
 
     def test_a_release_can_be_made_with_the_new_addresses(self):
         copy, files = self.folder / "copy", self.folder / "work/files"
-        helm = registries.fetched("helm", [], "micromamba", "create", "-y", "-q", "-p", "./conda", "-c", "conda-forge",
-                                  "kubernetes-helm") / "conda/bin/helm"
+        helm = registries.helm()
         clients.succeed("sh", "-ec", 'mkdir "$0"; git ls-files -z | tar --null -T - -c | tar -xC "$0"; cd "$0"; git init -q; git add .',
                         copy, cwd=clients.ROOT)
         clients.succeed("bash", "-euo", "pipefail", "-c", self.documented("Publishing", "sh"), cwd=copy)
@@ -45,7 +44,7 @@ class Publishing(manual.Page):
         self.assertIn("\n[Download a release](https://git.example/owner/coord/", (copy / "README.md").read_text())
         clients.succeed("go", "vet", "./...", cwd=copy / "docs/examples/go")
         self.assertIn("module git.example/owner/coord/libcoord/go\n", (copy / "libcoord/go/go.mod").read_text())
-        rendered = clients.succeed(helm, "template", "coord", copy / "tools/container/chart", "-n", "coord")
+        rendered = clients.succeed(helm, "template", "coord", copy / "tools/container/chart", "-n", "coord", "--set", "tls.secret=coord-tls")
         self.assertIn('image: "registry.example/coord:', rendered)
         self.assertEqual(rendered.split(), (copy / "tools/container/coord.yaml").read_text().split())
         clients.succeed(sys.executable, "-Bc", RELEASE, files.parent, helm, cwd=copy, seconds=600, COORD_BIN=cell.BIN)

@@ -65,6 +65,11 @@ def zookeeper_class_path() -> str:
     return class_path("zookeeper", pathlib.Path(__file__).resolve().parents[1] / "zookeeper/pom.xml")
 
 
+def helm() -> pathlib.Path:
+    """Returns Helm, which micromamba installs."""
+    return fetched("helm", [], "micromamba", "create", "-y", "-q", "-p", "./conda", "-c", "conda-forge", "kubernetes-helm") / "conda/bin/helm"
+
+
 def current_go() -> str:
     """Returns the first Go in PATH that is new enough for today's modules. If there is none, the module proxy serves one."""
     for go in filter(None, (shutil.which("go", path=folder) for folder in os.get_exec_path())):

@@ -154,13 +154,15 @@ class Containers(unittest.TestCase):
 
     def test_a_pod_with_tls_keeps_its_data_through_a_rollout_under_a_kubelet(self):
         self.make_cluster()
-        install, *rest = commands("Install")
+        *certificates, install, found, put = commands("Install")
         for line in (
-            *commands("TLS"),
-            f"{install} --set replicas=1,spread=ScheduleAnyway,tls.secret=coord-tls,settings.lease_ms=2000",
+            *certificates,
+            f"{install} --set replicas=1,spread=ScheduleAnyway,settings.lease_ms=2000",
             "kubectl wait pod/coord-0 --for=create",
             "kubectl wait pod/coord-0 --for=jsonpath={.status.phase}=Running --timeout 10m",
-            *rest,
+            found,
+            put,
+            *commands("Admit a client"),
             "kubectl rollout status statefulset/coord",
         ):
             sh(line)
@@ -169,8 +171,8 @@ class Containers(unittest.TestCase):
         sh("kubectl rollout restart statefulset/coord; kubectl rollout status statefulset/coord")
         self.assertNotEqual(sh(address), before)
         coordctl = "coordctl --endpoints " + sh("kubectl get service/coord -o jsonpath={.spec.clusterIP}:7400")
-        sh("coordctl cert user certs alice")
-        self.assertEqual(sh(f"{coordctl} --tls-dir certs/alice --deadline 5m get /hello"), "world")
+        self.assertEqual(sh(f"{coordctl} --tls-dir certs/member-1 --deadline 5m get /hello"), "world")
+        sh(f"{coordctl} --tls-dir certs/shop --deadline 5m put /shop open")
         self.assertRaisesRegex(AssertionError, "wants TLS", sh, f"{coordctl} get /hello")
 
 

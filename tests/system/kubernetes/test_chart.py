@@ -20,8 +20,8 @@ import pod_network
 from cluster import Cluster
 
 CHART = os.path.join(cell.ROOT, "tools/container/chart")
-OLD_CHART = os.path.join(release.V0_4.tree, "tools/container/chart")
 IMAGE = "registry.example/coord"
+OPEN = "--set tls.mode=off"
 WAIT_S = 40
 DNS_CACHE_S = 30
 
@@ -78,11 +78,13 @@ class Plays(unittest.TestCase):
             line += " --set minReadySeconds=0"  # nothing is cached, so the pause would only cost time
         return must(["sh", "-ec", line], WAIT_S + 10 * self.cache_s)
 
-    def follow(self, heading, installing=""):
+    def follow(self, heading, values=""):
         for line in self.documented(heading):
             for shown, real in self.names.items():
                 line = line.replace(shown, real)
-            self.sh(f"{line} {installing}" if line.startswith("helm install") else line)
+            self.sh(f"{line} {values}" if line.startswith(("helm install", "helm upgrade")) else line)
+        if heading == "Install":
+            os.environ["COORD_TLS"] = f"{self.folder}/certs/member-1"
 
     def upgrade(self, values):
         self.sh(f"helm upgrade coord {CHART} --reuse-values --set {values}")
@@ -105,9 +107,9 @@ class Plays(unittest.TestCase):
         self.assertEqual(len(voters), count)
         return set(voters)
 
-    def hold(self, ttl="12s"):
+    def hold(self, ttl="12s", options=()):
         """Returns the fencing token."""
-        self.holder = self.enterContext(cell.Running([cell.COORDCTL, "--deadline", "90s", "lock", "--ttl", ttl, "/job"]))
+        self.holder = self.enterContext(cell.Running([cell.COORDCTL, "--deadline", "90s", *options, "lock", "--ttl", ttl, "/shop/job"]))
         return int(self.holder.line(seconds=WAIT_S).split(":")[3])
 
     def lose_all(self):
@@ -121,23 +123,23 @@ class Plays(unittest.TestCase):
 
     def test_the_api_server_accepts_the_manifests(self):
         plain = pathlib.Path(CHART, "../coord.yaml")
-        self.assertEqual(self.sh(f"helm template coord {CHART} -n coord").split(), plain.read_text().split())
+        self.assertEqual(self.sh(f"helm template coord {CHART} -n coord --set tls.secret=coord-tls").split(), plain.read_text().split())
         apply = "kubectl apply --dry-run=server --validate=strict --warnings-as-errors -f"
-        self.sh(f"helm lint --strict {CHART}; kubectl create namespace coord; {apply} {plain}")
+        self.sh(f"helm lint --strict {CHART} {OPEN}; kubectl create namespace coord; {apply} {plain}")
         self.sh(f"helm template no {CHART} --set tls.enabled=true,tls.secret=1,backup.claim=b,storage.className=c,nodeSelector.a=b,"
                 f"priorityClassName=p,podAnnotations.a=b,tolerations[0].operator=Exists,podLabels.a=b,commonLabels.c=d,"
                 f"service.type=NodePort,service.nodePort=30074,networkPolicy.enabled=true --set-json 'affinity={{\"nodeAffinity\":{{}}}}' | {apply} -")
         self.assertEqual(self.sh(f"{apply} {plain} -o json").count('"publishNotReadyAddresses": true'), 1)
-        self.assertNotIn("65532", self.sh(f"helm template {CHART} --set podSecurityContext.runAsNonRoot=true"))
+        self.assertNotIn("65532", self.sh(f"helm template {CHART} {OPEN} --set podSecurityContext.runAsNonRoot=true"))
         for option in "--set", "--set-json", "--set-string":
-            self.assertIn('"coord:20261228"', self.sh(f"helm template {CHART} {option} image.tag=20261228"))
-        self.assertIn("checkpoint_bytes = 33554432\n", self.sh(f"helm template {CHART} --set-json settings.checkpoint_bytes=33554432"))
+            self.assertIn('"coord:20261228"', self.sh(f"helm template {CHART} {OPEN} {option} image.tag=20261228"))
+        self.assertIn("checkpoint_bytes = 33554432\n", self.sh(f"helm template {CHART} {OPEN} --set-json settings.checkpoint_bytes=33554432"))
         for wrong in "replicas=4", "founding=always", "founding=backup", "cell=7", "settings.seat=1", "tls.mode=always", "minReadySeconds=35s":
-            self.assertIn(wrong.split("=")[0].split(".")[-1], cell.run(["helm", "template", CHART, "--set", wrong]).stderr)
+            self.assertIn(wrong.split("=")[0].split(".")[-1], cell.run(["helm", "template", CHART, *OPEN.split(), "--set", wrong]).stderr)
 
     def test_only_a_number_changes_the_pause_between_pods(self):
         for given, seconds in ("null", 35), ('""', 35), ("0", 0), ("65", 65), ('"65"', 65):
-            self.assertIn(f"minReadySeconds: {seconds}\n", self.sh(f"helm template {CHART} --set-json 'minReadySeconds={given}'"))
+            self.assertIn(f"minReadySeconds: {seconds}\n", self.sh(f"helm template {CHART} {OPEN} --set-json 'minReadySeconds={given}'"))
 
     def test_the_manuals_pods_pass_the_level_restricted(self):
         self.sh("kubectl label namespace default pod-security.kubernetes.io/warn=restricted")
@@ -192,13 +194,12 @@ class Plays(unittest.TestCase):
         self.assertEqual(({pod.container["image"] for pod in self.node.pods.values()}, ended()), ({f"{IMAGE}:NEW"}, []))
 
     def test_a_lock_is_held_through_a_secured_cells_life(self):
-        self.follow("TLS")
-        self.sh("coordctl cert user certs alice")
-        os.environ["COORD_TLS"] = f"{self.folder}/certs/alice"
         self.node.names_late_s = 3
-        self.follow("Install", "--set replicas=3,tls.secret=coord-tls,settings.wait=2s")
-        self.hold()
+        self.follow("Install", "--set replicas=3,settings.wait=2s")
+        self.follow("Admit a client")
+        self.hold(options=["--tls-dir", "certs/shop"])
         self.settle(3)
+        self.assertRaisesRegex(AssertionError, "permission denied", self.sh, "coordctl --tls-dir certs/shop get /hello")
         self.follow("Grow")
         voters = self.settle()
         self.follow("Upgrade")
@@ -238,7 +239,7 @@ class Plays(unittest.TestCase):
             return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
         self.add_image(release.V0_3)
         self.node.command_of = command_of
-        self.sh(f"helm install coord {CHART} --set image.repository={IMAGE},image.tag=0.3.0,cell={cell.CELL_ID} --wait")
+        self.sh(f"helm install coord {CHART} {OPEN} --set image.repository={IMAGE},image.tag=0.3.0,cell={cell.CELL_ID} --wait")
         self.hold()
         self.follow("Upgrade")
         self.assertEqual(self.settle(), {1, 2, 3, 4, 5})
@@ -249,7 +250,7 @@ class Plays(unittest.TestCase):
         return re.search(r"founding = (\w+)", self.cluster.all("configmaps")["coord"]["data"]["coordd.conf"])[1]
 
     def test_a_corrected_installation_founds_the_cell_and_a_rollback_cannot(self):
-        self.sh(f"helm install coord {CHART} --set replicas=3,settings.wait=2s")
+        self.sh(f"helm install coord {CHART} {OPEN} --set replicas=3,settings.wait=2s")
         self.until(lambda: len(self.cluster.all("pods")) == 3, "three pods wait for a missing image")
         self.upgrade(f"image.repository={IMAGE} --wait")
         self.hold()
@@ -273,13 +274,23 @@ class Plays(unittest.TestCase):
         self.follow("Upgrade")
         self.settle(3)
 
-    def test_an_installation_of_the_last_chart_keeps_its_names_and_volumes(self):
-        self.add_image(release.V0_4)
-        self.sh(f"helm install coord {OLD_CHART} --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
+    def test_an_installation_of_chart_0_4_keeps_its_names_and_volumes(self):
+        self.upgrade_an_open_cell(release.V0_4)
+
+    def test_an_open_cell_of_chart_0_12_is_upgraded_only_with_tls_off(self):
+        self.upgrade_an_open_cell(release.V0_12)
+
+    def upgrade_an_open_cell(self, old):
+        self.add_image(old)
+        self.sh(f"helm install coord {old.tree}/tools/container/chart --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
         self.hold()
         objects = "kubectl get statefulsets,services,configmaps,pvc,pdb -o jsonpath={..uid}"
         before = self.settle(3), self.sh(objects)
-        self.follow("Upgrade")
+        running = "kubectl get pods -o jsonpath={..uid}; kubectl get statefulset/coord configmap/coord -o jsonpath={..generation}{..data}"
+        untouched = self.sh(running)
+        self.assertRaisesRegex(AssertionError, "set tls.mode=off", self.follow, "Upgrade")
+        self.assertEqual(self.sh(running), untouched)
+        self.follow("Upgrade", OPEN)
         self.assertEqual((self.settle(3), self.sh(objects), self.founding()), (*before, "never"))
 
     def test_all_volumes_are_lost_under_each_founding(self):
@@ -322,7 +333,8 @@ class Upgrades(unittest.TestCase):
         cls.enterClassContext(contextlib.chdir(cls.top))
         for name, commit in ("4", release.V0_4.commit), ("5", release.V0_5.commit):
             cls.sh(f"mkdir {name}; git -C {cell.ROOT} archive {commit}:tools/container/chart | tar -x -C {name}")
-        cls.sh(f"cp -r {CHART} new; for v in 4 5 new; do helm create shop; rm -r shop/templates; mkdir -p shop/charts;"
+        cls.sh(f"cp -r {CHART} new; sed -i 's/mode: require/mode: off/' new/values.yaml")  # these tests give no Secret
+        cls.sh("for v in 4 5 new; do helm create shop; rm -r shop/templates; mkdir -p shop/charts;"
                "cp -r $v shop/charts/coord; mv shop with-$v; done")
 
     @staticmethod
@@ -378,7 +390,8 @@ class Upgrades(unittest.TestCase):
                 yield from keys(value, f"{prefix}{key}.") if isinstance(value, dict) else ()
 
         def takes(chart, setting):
-            return cell.run(["helm", "template", chart, "--set-json", setting]).returncode == 0
+            secret = () if setting.startswith(("tls=", "tls.secret=")) else ("--set", "tls.secret=coord-tls")
+            return cell.run(["helm", "template", chart, *secret, "--set-json", setting]).returncode == 0
         settings = [f"{key}={empty}" for key in keys(yaml.safe_load(pathlib.Path("new/values.yaml").read_text()))
                     for empty in ("null", '""', "false", "0", "[]", "{}")]
         self.assertEqual([each for each in settings if not takes("new", each) and (takes("4", each) or takes("5", each))], [])

@@ -14,10 +14,11 @@ cell: ""
 # Further lines of coordd.conf, such as `lease_ms: 1000`.
 settings: {}
 
+# The chart needs tls.secret, or tls.mode=off.
 tls:
   secret: ""  # a Secret with ca.crt, tls.crt and tls.key, or a member's folder from `coordctl cert`
   name: coord-member  # a DNS name in that certificate, and in no client's
-  mode: require  # or allow, while a running cell changes to TLS
+  mode: require  # allow, while a running cell changes to TLS; off lets everybody read and change everything
 
 storage:
   size: 4Gi
@@ -49,7 +50,7 @@ upgradeUnready: false  # let an upgrade restart pods while another is not ready
 clusterDomain: cluster.local
 
 service:
-  type: ClusterIP  # NodePort or LoadBalancer serve clients outside the cluster; use TLS then
+  type: ClusterIP  # NodePort or LoadBalancer serve clients outside the cluster
   annotations: {}
   nodePort: 0  # 0: any
   externalTrafficPolicy: ""

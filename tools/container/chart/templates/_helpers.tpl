@@ -100,11 +100,22 @@ labels:
 {{ .Values.minReadySeconds | default (ternary 0 35 (eq (toString .Values.minReadySeconds) "0")) | int }}
 {{- end }}
 
+{{/* The servers' setting tls. YAML reads an unquoted `off` as false. */}}
+{{- define "coord.tls" -}}
+{{- $given := dig "tls" nil (.Values.settings | default dict) }}
+{{- $mode := ternary .Values.tls.mode $given (kindIs "invalid" $given) }}
+{{- $mode = ternary "off" ($mode | default "require" | toString) (eq (toString $mode) "false") }}
+{{- if not (or .Values.tls.secret $given (eq $mode "off")) }}
+{{- fail "the cell has no certificates. Set tls.secret to a Secret that has them; see Install in docs/operate/kubernetes.md. To upgrade a cell that runs without TLS, or to install one, set tls.mode=off. Whoever reaches such a cell can read and change everything" }}
+{{- end }}
+{{- $mode }}
+{{- end }}
+
 {{/* The settings that a server reads only at its start. A change restarts the pods. */}}
 {{- define "coord.settings" -}}
 {{- $own := dict "cell" (include "coord.cell" .) "listen" "0.0.0.0:7400" "metrics_listen" "0.0.0.0:7480" }}
 {{- if .Values.tls.secret }}
-{{- $own = merge $own (dict "tls" .Values.tls.mode "tls_dir" "/etc/coord-tls" "tls_members" (print "*=" .Values.tls.name)) }}
+{{- $own = merge $own (dict "tls_dir" "/etc/coord-tls" "tls_members" (print "*=" .Values.tls.name)) }}
 {{- end }}
 {{- if .Values.backup.claim }}
 {{- $own = set $own "backup_dir" "/var/backups/coord" }}
@@ -120,7 +131,7 @@ labels:
 {{- $own = set $own $key (ternary $value (int64 $value) (kindIs "string" $value)) }}
 {{- end }}
 {{- end }}
-{{- range $key, $value := $own }}
+{{- range $key, $value := set $own "tls" (include "coord.tls" .) }}
 {{ $key }} = {{ $value }}
 {{- end }}
 {{- end }}
