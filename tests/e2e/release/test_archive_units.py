@@ -93,6 +93,7 @@ class ArchiveUnderSystemd(manual.Page):
         self.program("scp", 'tar -c "$1" "$2" | "${3%:}" tar -x')
         self.program("coordctl", f'exec admin.example "{CLIENT}; coordctl $*"')
         self.program("sh", 'exec admin.example sh "$@"')
+        self.refuse_an_upgrade(self.servers[0], name)
         self.follow("Upgrade an installed archive")
         # A server now has both archives, and must not go back to the first one.
         again = self.servers[0].attempt("set +e\n" + self.documented("Install the archive", "sh"))
@@ -104,6 +105,15 @@ class ArchiveUnderSystemd(manual.Page):
         (service,) = self.admin.path("/srv/reports").read_text().split()
         self.admin.run(f"kill -0 {service}; systemctl stop coord-elect@report")
         self.admin.run("rm -r /opt/coord-*-$(uname -m); systemctl restart coord-zookeeper")
+
+    def refuse_an_upgrade(self, server, name):
+        shutil.copy(self.folder / f"{name}.tar.gz", server.path("/srv"))
+        state = "systemctl show -P MainPID coordd; ls /opt; readlink /usr/bin/coordd"
+        settings, before = server.path("/etc/coord/coordd.conf").read_text(), server.run(state)
+        refused = server.attempt(f"sed -i '/^tls *=/d' /etc/coord/coordd.conf; sh install-archive {name}.tar.gz")
+        self.assertRegex(refused.stderr, "(?s)tls = off.*Nothing was installed")
+        self.assertEqual((refused.returncode, server.run(state)), (2, before))
+        server.path("/etc/coord/coordd.conf").write_text(settings)
 
     def lose_disks(self, servers):
         for script in "systemctl stop coordd; rm -r /var/lib/coord", "systemctl start coordd":

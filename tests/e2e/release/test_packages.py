@@ -167,11 +167,12 @@ class Packages(manual.Page):
         must(["sed", "-i", r"s/^Version: .*/&+1/", unpacked / "DEBIAN/control"])
         must(["sed", "-i", "1i# changed", unpacked / "etc/coord/coordd.conf"])
         must(["dpkg-deb", "--build", "-Znone", unpacked, new])
-        install = manual.blocks("operate/routine.md", "Upgrade")[0].text.split("ssh $host.example ")[1].splitlines()[0]
+        install = manual.blocks("operate/routine.md", "Upgrade")[0].text.split("ssh $host.example ")[1].splitlines()[0].removesuffix(" || break")
         with_session = "lock --ttl 30s /held -- sh -c 'echo held; until [ -e done ]; do sleep 0.2; done'"
         with cell.Running(self.admin.shell(f"{self.exports}\ncoordctl {with_session}"),
                           env=containers.ENVIRONMENT) as holder:
             holder.line()
+            self.refuse_an_upgrade(self.servers[1], new, install)
             for server in self.servers.values():
                 shutil.copy(new, server.path("/srv/coordd.deb"))
                 before = self.pid(server)
@@ -181,6 +182,15 @@ class Packages(manual.Page):
                 self.all_serve()
             self.admin.run("touch done")
             self.assertEqual(holder.wait(), 0, holder.complained())
+
+    def refuse_an_upgrade(self, server, new, install):
+        """The package stays unconfigured, and the next installation finishes it."""
+        shutil.copy(new, server.path("/srv/coordd.deb"))
+        settings, before = server.path("/etc/coord/coordd.conf").read_text(), self.pid(server)
+        refused = server.attempt(f"sed -i '/^tls *=/d' /etc/coord/coordd.conf; {install}")
+        self.assertRegex(refused.stdout + refused.stderr, "(?s)tls = off.*dpkg --configure coordd")
+        self.assertEqual((refused.returncode, self.pid(server)), (100, before))
+        server.path("/etc/coord/coordd.conf").write_text(settings)
 
     def remove_and_purge(self):
         server = self.servers[2]
