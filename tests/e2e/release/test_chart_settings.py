@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The chart makes an open cell only on request, and its settings take over a cell of chart 0.12.0.
+"""The chart makes an open cell only on request, and its settings take over a cell of the last release.
 
 Helm only renders. The pods' command runs here, with local addresses and folders."""
 
@@ -18,7 +18,7 @@ from support import cell, registries, release, unshared
 from support.containers import must
 
 CHART = f"{cell.ROOT}/tools/container/chart"
-OLD = release.V0_12
+OLD = release.LAST
 SEATS = 1, 2, 3
 
 

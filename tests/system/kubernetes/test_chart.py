@@ -20,6 +20,7 @@ import pod_network
 from cluster import Cluster
 
 CHART = os.path.join(cell.ROOT, "tools/container/chart")
+OLD_CHART = os.path.join(release.LAST.tree, "tools/container/chart")
 IMAGE = "registry.example/coord"
 OPEN = "--set tls.mode=off"
 WAIT_S = 40
@@ -230,16 +231,16 @@ class Plays(unittest.TestCase):
 
     def test_a_cell_from_init_takes_up_seats(self):
         def command_of(pod):
-            if not pod.container["image"].endswith("0.3.0"):
+            if not pod.container["image"].endswith(f"{release.LAST.version}.0"):
                 return pod.container["command"]
             members = re.search("members = (.*)", (pod.volumes["settings"] / "coordd.conf").read_text())[1]
-            must([release.V0_3.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
+            must([release.LAST.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
                   "--cell", cell.CELL_ID, "--members", members])
             must(["chown", "-R", "%d:%d" % pod.user, data])
             return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
-        self.add_image(release.V0_3)
+        self.add_image(release.LAST)
         self.node.command_of = command_of
-        self.sh(f"helm install coord {CHART} {OPEN} --set image.repository={IMAGE},image.tag=0.3.0,cell={cell.CELL_ID} --wait")
+        self.sh(f"helm install coord {CHART} {OPEN} --set image.repository={IMAGE},image.tag={release.LAST.version}.0,cell={cell.CELL_ID} --wait")
         self.hold()
         self.follow("Upgrade")
         self.assertEqual(self.settle(), {1, 2, 3, 4, 5})
@@ -274,15 +275,9 @@ class Plays(unittest.TestCase):
         self.follow("Upgrade")
         self.settle(3)
 
-    def test_an_installation_of_chart_0_4_keeps_its_names_and_volumes(self):
-        self.upgrade_an_open_cell(release.V0_4)
-
-    def test_an_open_cell_of_chart_0_12_is_upgraded_only_with_tls_off(self):
-        self.upgrade_an_open_cell(release.V0_12)
-
-    def upgrade_an_open_cell(self, old):
-        self.add_image(old)
-        self.sh(f"helm install coord {old.tree}/tools/container/chart --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
+    def test_an_open_cell_of_the_last_chart_needs_tls_off_and_keeps_its_names_and_volumes(self):
+        self.add_image(release.LAST)
+        self.sh(f"helm install coord {OLD_CHART} --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
         self.hold()
         objects = "kubectl get statefulsets,services,configmaps,pvc,pdb -o jsonpath={..uid}"
         before = self.settle(3), self.sh(objects)
