@@ -120,7 +120,7 @@ class Archive(unittest.TestCase):
                 f"--listen {addresses[seat - 1]} --metrics-listen {addresses[seat + 2]}")))
         self.settings |= {"COORD_ENDPOINTS": ",".join(addresses[:3]), "COORD_TLS": "prod/admin"}
         self.sh(f"coordctl --endpoints {addresses[0]} --tls-dir prod/member-1 found --no-wait --deadline 2m")
-        self.sh("coordctl --tls-dir prod/member-1 acl set / admin=admin; mkdir links; ln -s ~/coord/coordctl links")
+        self.sh("mkdir links; ln -s ~/coord/coordctl links")
         self.assertEqual(self.sh("links/coordctl lock /jobs/report -- echo alone"), "alone\n")
         self.check_the_c_guide(addresses[0])
 
