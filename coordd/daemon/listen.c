@@ -40,7 +40,7 @@ static void record_address(struct rpc_addresses *all, const struct sockaddr *to,
     struct address a = address_of_socket(to);
     char *list = absent ? all->absent : all->bound;
     size_t length = strlen(list);
-    all->is_beyond_loopback |= !address_is_loopback(&a);
+    all->is_beyond_loopback |= address_is_beyond_loopback(&a);
     if (length > 0 && length + 1 < RPC_ADDRESSES_BYTES)
         list[length++] = ',';
     address_format(&a, list + length, RPC_ADDRESSES_BYTES - length);

@@ -52,7 +52,7 @@ static enum reach reach_of(const char *text)
         return REACH_UNRESOLVED;
     for (const struct addrinfo *at = all; at != NULL; at = at->ai_next) {
         address = address_of_socket(at->ai_addr);
-        if (!address_is_loopback(&address))
+        if (address_is_beyond_loopback(&address))
             reach = REACH_BEYOND;
     }
     freeaddrinfo(all);

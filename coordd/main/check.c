@@ -8,10 +8,12 @@
 
 #include "coordd/admin/cell_files.h"
 #include "coordd/host/exposure.h"
+#include "coordd/host/security.h"
 #include "coordd/main/supervisor.h"
 #include "coordd/os/say.h"
 #include "coordd/settings/config_cells.h"
 #include "coordd/settings/config_text.h"
+#include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
 static enum err check_exposure(const struct serve_config *config, char *why)
@@ -46,6 +48,38 @@ static enum err check_found_cells(const struct serve_config *first, char *why)
     return e;
 }
 
+/* Loads the certificates as the server does, if the settings or the directory tell its seat. */
+static enum err check_certificates(const struct serve_config *c, char *why)
+{
+    char dir[SECURITY_DIR_BYTES], reason[TLS_WHY_BYTES];
+    struct store_identity own;
+    struct cell_config list;
+    uint32_t seat = c->seat;
+    if (seat == 0 && store_peek(c->dir, &own, &list) == STORE_OK)
+        seat = cell_seat(&list, own.self);
+    if (c->tls.mode == TLS_OFF || seat == 0 || cell_wish_of(c->dir) != CELL_RUN)
+        return ERR_OK;
+    security_dir(c, dir);
+    struct tls *tls = tls_new(dir, &c->tls.members, seat, c->tls.mode == TLS_REQUIRE, reason);
+    bool is_usable = tls != NULL;
+    tls_free(tls);
+    return is_usable
+               ? ERR_OK
+               : settings_refuse(why, "%.400s; `coordctl cert member` makes the files for tls_dir",
+                                 reason);
+}
+
+/* A seat fills an empty directory, and one of several cells does not keep the server from starting.
+ */
+static enum err check_directories(const struct serve_config *first, char *why)
+{
+    if (first->neighbours_count == 0 && first->seating.seats_count == 0 &&
+        !stage_has_member(first->dir))
+        return settings_refuse(why, "--dir: %.400s holds no member", first->dir);
+    enum err e = check_found_cells(first, why);
+    return e == ERR_OK ? check_certificates(first, why) : e;
+}
+
 static enum err check_cells(const struct config_cells *all, char *why)
 {
     const struct serve_config *first = all->cells;
@@ -58,7 +92,7 @@ static enum err check_cells(const struct config_cells *all, char *why)
             e = check_exposure(c, why);
     }
     if (e == ERR_OK && first->dir[0] != '\0')
-        e = check_found_cells(first, why);
+        e = check_directories(first, why);
     if (e == ERR_OK)
         say("%s: the settings are valid", first->file[0] != '\0' ? first->file : first->dir);
     return e;

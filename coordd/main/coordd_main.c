@@ -106,8 +106,8 @@ static const char help_check[] =
     "coordd check [FILE] [--dir DIR]...\n"
     "    Check the settings of `serve`, and start nothing. FILE is that of --config, and\n"
     "    the other options are those of `serve`. Exits with 0 if the server accepts them,\n"
-    "    and otherwise names the mistake and exits with 2. Give --dir, because a server's\n"
-    "    directory can make `tls` necessary. It changes nothing, also while a server runs.\n";
+    "    and otherwise names the mistake and exits with 2. Only with --dir does it look at\n"
+    "    the server's data and certificates. It changes nothing, also while a server runs.\n";
 
 static const char help_cell[] =
     "coordd cell start|stop|remove --dir DIR\n"

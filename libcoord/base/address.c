@@ -115,6 +115,15 @@ bool address_is_loopback(const struct address *a)
     return !address_is_wildcard(a) && loopback_of(a, ip);
 }
 
+bool address_is_beyond_loopback(const struct address *a)
+{
+    struct in6_addr v6;
+    if (a->kind == ADDRESS_IPV6 && inet_pton(AF_INET6, a->host, &v6) == 1 &&
+        IN6_IS_ADDR_V4MAPPED(&v6))
+        return v6.s6_addr[12] != 127;
+    return !address_is_loopback(a);
+}
+
 bool address_matches(const struct address *a, const struct address *b)
 {
     char ip_a[INET6_ADDRSTRLEN], ip_b[INET6_ADDRSTRLEN];

@@ -42,6 +42,8 @@ bool address_is_mistyped(const struct address *a);
 bool address_is_wildcard(const struct address *a);
 /* In 127.0.0.0/8, or [::1], or localhost. */
 bool address_is_loopback(const struct address *a);
+/* Whether other machines may reach a socket at the address. They cannot reach ::ffff:127.0.0.1. */
+bool address_is_beyond_loopback(const struct address *a);
 
 /* Whether two spellings can mean the same server, without resolving: case and the form of an IPv6
  * address do not matter, localhost is 127.0.0.1, and a wildcard matches any host. */

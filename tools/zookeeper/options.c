@@ -140,7 +140,7 @@ static const char *problem_of_access(const struct options *o)
     if (is_given(o->tls_dir, "COORD_TLS"))
         return "whoever reaches the relay would have the rights of its certificate (--tls-dir or "
                "COORD_TLS)" ACCESS_REMEDY;
-    if (!address_parse(o->listen, &listen) || !address_is_loopback(&listen))
+    if (!address_parse(o->listen, &listen) || address_is_beyond_loopback(&listen))
         return "--listen: the address is not loopback, so other machines could read and change the "
                "tree" ACCESS_REMEDY;
     return NULL;

@@ -135,7 +135,7 @@ class Coord(Service):
 
     def _serve(self, number):
         return [self._binary("coordd"), "serve", "--dir", f"{self.folder}/{number}",
-                *(["--tls", "require"] if self.user else [])]
+                *(["--tls", "require"] if self.user else []), *(["--first-admin", "bench"] if self.name == OURS_TLS else [])]
 
     def _prepare(self):
         members = ",".join(f"{i + 1}={TCP_HOST}:{port}" for i, port in enumerate(self.ports))

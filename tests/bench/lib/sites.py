@@ -136,7 +136,7 @@ class PlacedCoord(Placed):
             run([coordd, "init", "--dir", folder, "--id", str(number), "--cell", CELL, "--members", members], READY_S)
             with open(f"{folder}.sh", "w", encoding="utf-8") as file:
                 file.write(f"cd {shlex.quote(self.folder)} || exit 1\n"
-                           f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder, *self.settings])} "
+                           f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder, '--tls', 'off', *self.settings])} "
                            f"</dev/null >>{number}.log 2>&1 &\necho $! >{number}.pid\n")
             run(["sh", f"{folder}.sh"], READY_S)
         self._await_all()

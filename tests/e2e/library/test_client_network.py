@@ -241,9 +241,10 @@ class ClientNetwork(unittest.TestCase):
         certs = Certs(own.top, "1,2,3")
         for server in own.servers:
             certs.install(server.id, server.directory)
-            server.start(*REQUIRE)
+            server.start(*REQUIRE, "--first-admin", "alice")
             server.wait_started()
         alice = certs.user("alice")
+        own.ok(f"--tls-dir={alice}", "ready", "--deadline", "30s")
 
         def revoke(number):
             certs.ok("revoke", f"member-{number}")

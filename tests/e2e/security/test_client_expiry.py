@@ -115,7 +115,7 @@ class Reports(Case):
 
 class OtherCells(Case):
     def test_each_cell_of_a_process_names_only_its_own_clients(self):
-        own = self.enterContext(contextlib.closing(machines.Machines("ab", 1, ("--wal-mib", "1", *secure.REQUIRE))))
+        own = self.enterContext(contextlib.closing(machines.Machines("ab", 1, ("--wal-mib", "1", "--first-admin", "payments", *secure.REQUIRE))))
         own.init()
         self.cell: Any = own["b"]
         self.cell.certs = secure.Certs(own.top)

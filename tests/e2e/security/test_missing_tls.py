@@ -63,9 +63,9 @@ class Addresses(Case):
 
     def test_listen_decides_if_it_is_given(self):
         self.init(fleets.HOST)
-        for host in "0.0.0.0", "[::]", fleets.HOST:
+        for host in "0.0.0.0", "[::]", fleets.HOST, f"[::ffff:{fleets.HOST}]":
             self.assert_refused("beyond loopback", "--listen", f"{host}:{self.server.port}")
-        for host in "127.0.0.1", "localhost", "127.0.1.1":
+        for host in "127.0.0.1", "localhost", "127.0.1.1", "[::ffff:127.0.0.1]":
             self.serve("--listen", f"{host}:{self.server.port}")
 
     def test_a_seat_is_refused_before_it_makes_its_directory(self):
@@ -139,6 +139,15 @@ class Certificates(Case):
         self.certs.install(1, self.server.directory)
         self.assert_refused("certificates in")
         self.serve("--tls", "off")
+
+    def test_check_finds_a_wrong_directory_and_missing_certificates(self):
+        for cause in "holds no member", "ca.pem":
+            done = cell.run([cell.COORDD, "check", "--dir", str(self.dir), *secure.REQUIRE])
+            self.assertEqual((done.returncode, cause in done.stderr), (2, True), done.stderr)
+            if not self.dir.exists():
+                self.init()
+        self.certs.install(1, self.server.directory)
+        self.serve(*secure.REQUIRE)
 
     def test_a_byzantine_cell_needs_no_setting(self):
         own = self.enterContext(contextlib.closing(byzantine.Byzantine()))

@@ -28,7 +28,7 @@ class RemovedServers(unittest.TestCase):
             self.assertIn("a server that the cell does not have", done.stderr, words)
 
     def test_a_certificate_counts_only_while_its_seat_is_listed(self):
-        own = self.enterContext(secure.Secured(3, options=cell.STEADY))
+        own = self.enterContext(secure.Closed(3, options=cell.STEADY))
         own.certs.ok("member", "4")
         self.assert_stranger(own, 4)
 
@@ -55,7 +55,7 @@ class RemovedServers(unittest.TestCase):
 class LocalUsers(unittest.TestCase):
     def test_the_servers_own_user_is_no_operator_without_the_key(self):
         for options, refusal in ((), "wants TLS"), (("--local-users", "1"), f"uid:{os.getuid()} has none"):
-            with secure.Secured(1, options=options) as own:
+            with secure.Closed(1, options=options) as own:
                 endpoint = f"unix-abstract:coord-127.0.0.1-{own.server(1).port}"
                 done = cell.run([cell.COORDCTL, "--endpoints", endpoint, "--deadline", "2s", "get", "/ready"])
                 self.assertNotEqual(done.returncode, 0)
@@ -64,7 +64,7 @@ class LocalUsers(unittest.TestCase):
 
 class Files(unittest.TestCase):
     def test_a_start_restricts_all_files(self):
-        own = self.enterContext(contextlib.closing(secure.Secured(1)))
+        own = self.enterContext(contextlib.closing(secure.Closed(1)))
         server, backups = own.server(1), pathlib.Path(own.top, "backups")
         data = pathlib.Path(server.directory)
         own.options += "--backup-dir", str(backups), "--tls-dir", own.tls

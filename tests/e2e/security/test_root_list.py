@@ -28,7 +28,7 @@ class RootList(unittest.TestCase):
 
     def without_list(self):
         """A cell that has served with `allow`, and then got `require`, as in "Closing a running cell"."""
-        own = secure.Secured(1)
+        own = secure.Closed(1)
         own.options = "--tls", "allow"
         self.enterContext(own)
         own.options = secure.REQUIRE
@@ -38,7 +38,7 @@ class RootList(unittest.TestCase):
 
     def test_a_cell_of_init_is_closed(self):
         for options, admitted in ((), []), (("--first-admin", "alice"), ["put", "ls", "backup"]):
-            with secure.Secured(3, options=options) as own:
+            with secure.Closed(3, options=options) as own:
                 self.assertEqual(self.rights(own, own.certs.user("alice")), admitted)
                 self.assertEqual(self.rights(own, own.certs.user("bob")), [])
                 self.assertEqual(self.findings(own), [])
@@ -64,7 +64,7 @@ class RootList(unittest.TestCase):
         self.assertEqual(self.rights(own, prod / "admin"), ["put", "ls", "backup"])
 
     def test_the_list_cannot_be_removed(self):
-        own = self.enterContext(secure.Secured(1))
+        own = self.enterContext(secure.Closed(1))
         done = own.ctl("acl", "rm", "/")
         self.assertEqual(done.returncode, 1)
         self.assertIn("acl set / known=admin", done.stderr)

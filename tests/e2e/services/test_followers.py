@@ -189,6 +189,7 @@ class Followers(unittest.TestCase):
         cell.run([cell.COORDD, "restore", *options, backup], check=True)
         self.cell.certs.ok("member", str(server.id))
         self.cell.certs.install(server.id, server.directory)
+        self.cell.tls = server.directory + "/tls"
         self.cell.start()
         self.expect(**saved)
         self.all_are_equal_or_told()

@@ -27,6 +27,7 @@ def _move_to_host(own: cell.Cell) -> None:
 
 class Plain(metrics.Plain):
     def init(self) -> None:
+        self.options += secure.OFF
         _move_to_host(self)
         super().init()
 

@@ -60,7 +60,7 @@ class PlacedCell(cell.Cell):
     """One server at each of `places`. Several may share one."""
 
     def __init__(self, places: Sequence[dict], tls: bool = False) -> None:
-        super().__init__(len(places), options=secure.REQUIRE if tls else ())
+        super().__init__(len(places), options=secure.REQUIRE if tls else secure.OFF)
         self.places = places
         self.certs = secure.Certs(self.top, ",".join(str(s.id) for s in self.servers)) if tls else None
         for server, where in zip(self.servers, places):

@@ -9,6 +9,7 @@ import time
 from support import cell
 
 REQUIRE = ("--tls", "require")
+OFF = ("--tls", "off")
 NEW_KEY = "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"
 
 
@@ -120,7 +121,9 @@ class Authority:
 
 
 class Secured(cell.Cell):
-    """Its commands run as an operator."""
+    """Its commands run as an operator. Once it serves, "/" gets the list `rights`, unless that is empty."""
+
+    rights: tuple[str, ...] = ("known=write",)
 
     def __init__(self, members: int = 1, program: str = cell.COORDD, port: int | None = None,
                  options: tuple[str, ...] = ()) -> None:
@@ -133,5 +136,17 @@ class Secured(cell.Cell):
         for server in self.servers:
             self.certs.install(server.id, server.directory)
 
+    def wait_ready(self, seconds: float = cell.READY_S) -> None:
+        super().wait_ready(seconds)
+        if self.rights and "require" in self.options:
+            self.ok("acl", "set", "/", *self.rights)
+        self.rights = ()
+
     def environment(self) -> dict[str, str]:
         return {**super().environment(), "COORD_TLS": self.tls}
+
+
+class Closed(Secured):
+    """It keeps the list that a new cell gets."""
+
+    rights = ()

@@ -47,6 +47,9 @@ class Member(cell.Server):
         self.is_paused = False
         self.role = "none"
         verb = ["join", "--address", self.address, self.token] if self.token else ["serve", *self.own_options]
+        has_certificate = "--tls-dir" in arguments or os.path.isdir(f"{self.directory}/tls")
+        if not has_certificate and not isinstance(self.network, Loopback):
+            verb += "--tls", "off"
         for kind in self.lies:
             program, verb = byzantine.LIAR, [*verb, "--liar", f"{self.id}={kind}"]
         with open(self.log, "ab") as log:

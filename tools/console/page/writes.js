@@ -60,6 +60,8 @@ function showDialog() {
 
 export function ask(write) {
   const { route, question } = KINDS[write.verb];
+  // An earlier success must not pass for the outcome of this write.
+  for (const earlier of notices) if (!earlier.isPending && !earlier.failure) dismiss(earlier);
   asked = write;
   dismiss(write);
   $("#question").textContent = `${question} ${visible(write.path)}`;
