@@ -11,7 +11,7 @@ from support import cell
 from support.containers import must
 
 # The small sizes make checkpoints, new WAL generations and trimming frequent.
-OPTIONS = """--lease-ms 2000 --wal-mib 1 --reserve-mib 0 --disk-timeout-ms 0 \
+OPTIONS = """--tls off --lease-ms 2000 --wal-mib 1 --reserve-mib 0 --disk-timeout-ms 0 \
              --checkpoint-frames 60 --checkpoint-slots 30 --log-keep-slots 20"""
 HELPERS = f"{cell.ROOT}/build/test/tests"  # also if COORD_BIN has an earlier release
 DISK_FAILED = 16
