@@ -83,6 +83,13 @@ static void raise_floor(struct cell *c, uint64_t floor)
         c->rows_count = (uint32_t)floor;
 }
 
+static void write_record(struct cell *c, struct blob *record)
+{
+    blob_unref(c->record);
+    c->record = blob_ref(record);
+    c->durable.record = blob_slice(record);
+}
+
 static void write_effect(struct cell *c, const struct effect *e)
 {
     if (e->kind == EFFECT_PERSIST_PROMISE)
@@ -93,6 +100,8 @@ static void write_effect(struct cell *c, const struct effect *e)
         raise_floor(c, e->last_slot);
     else if (e->kind == EFFECT_PERSIST_ENTRY)
         write_entry(c, &e->entry);
+    else if (e->kind == EFFECT_PERSIST_RECORD)
+        write_record(c, e->bytes);
 }
 
 static void persist(struct cell *c, const struct effect *e)
@@ -105,6 +114,7 @@ static void persist(struct cell *c, const struct effect *e)
     kept->entry = e->entry;
     if (kept->entry.value != NULL)
         blob_ref(kept->entry.value);
+    kept->bytes = e->bytes != NULL ? blob_ref(e->bytes) : NULL;
     if (c->waiting.count == 1)
         c->waiting_first = e->sequence;
     c->waiting_last = e->sequence;
@@ -255,9 +265,7 @@ void cell_unstick(struct cell *c, bool full)
         for (uint32_t i = 0; i < c->waiting.count; i++)
             write_effect(c, &c->waiting.list[i]);
     e.sequence = full ? c->waiting_first : c->waiting_last;
-    for (uint32_t i = 0; i < c->waiting.count; i++)
-        blob_unref(c->waiting.list[i].entry.value);
-    c->waiting.count = 0;
+    effects_clear(&c->waiting);
     cell_step(c, e);
 }
 
@@ -313,15 +321,10 @@ static bool serves(const struct cell *c)
 
 void cell_init(struct cell *c, uint32_t members_count)
 {
-    cell_init_at(c, members_count, 0);
-}
-
-void cell_init_at(struct cell *c, uint32_t members_count, uint32_t level)
-{
     memset(c, 0, sizeof *c);
     effects_init(&c->waiting);
     peer_config(&c->config, members_count);
-    c->config.level = level;
+    c->config.level = LEVEL_LATEST;
     c->config.checkpoint_slots = CHECKPOINT_SLOTS;
     c->config.log_keep_slots = KEEP_SLOTS;
     c->config.checkpoint_step_bytes = STEP_BYTES;
@@ -332,18 +335,11 @@ void cell_init_at(struct cell *c, uint32_t members_count, uint32_t level)
     DEMAND(members_count > 1 || serves(c));
 }
 
-static void drop_waiting(struct cell *c)
-{
-    for (uint32_t i = 0; i < c->waiting.count; i++)
-        blob_unref(c->waiting.list[i].entry.value);
-    c->waiting.count = 0;
-}
-
 void cell_release(struct cell *c)
 {
     replica_free(c->replica);
-    drop_waiting(c);
     effects_release(&c->waiting);
+    blob_unref(c->record);
     saver_release(&c->saver);
     for (uint32_t i = 0; i < c->rows_count; i++)
         blob_unref(c->rows[i].value);
@@ -354,7 +350,7 @@ void cell_restart(struct cell *c)
     if (c->over)
         return;
     replica_free(c->replica);
-    drop_waiting(c);
+    effects_clear(&c->waiting);
     saver_crash(&c->saver, false, NULL);
     c->stuck = false;
     c->durable.used = 1;

@@ -19,6 +19,7 @@ struct cell_stream {
 struct cell {
     struct replica_config config;
     struct replica_durable durable;
+    struct blob *record; /* owned, or NULL; `durable` borrows it */
     struct replica *replica;
     struct log_entry rows[CELL_ROWS_MAX]; /* by slot, from 1 at 0; kept below the floor too,
                                              without a value where there was none */
@@ -41,8 +42,6 @@ extern void (*cell_overhears)(struct slice envelope);
 
 /* Of a cell of one it runs until that serves. */
 void cell_init(struct cell *c, uint32_t members_count);
-/* With a program of this feature level. It cannot be restarted. */
-void cell_init_at(struct cell *c, uint32_t members_count, uint32_t level);
 void cell_release(struct cell *c);
 void cell_step(struct cell *c, struct replica_event event);
 /* Time passes, with TIME whenever it was asked for, at most `steps` times. */

@@ -185,10 +185,15 @@ def batch(*commands):
 BALLOT = 1 << 16 | 2
 FOUND = struct.pack("<I", 3) + b"".join(struct.pack("<IQ", i, 900 + i) for i in (1, 2, 3)) \
     + struct.pack("<II", 2, 2)
+LEVEL = 6
+# The first member list: the three founders vote, and 13 places are free (coordd/contract/cell_config.c).
+MEMBERS = struct.pack("<IQQQIQIQ", LEVEL, 1, 0, 1, 0, 0, 4, 0) + b"".join(
+    struct.pack("<BIBIIBQQQQI6sI", 3, i, 0, 0, 0, 0, 900 + i, 0, 0, 0, 6, b"host:1", 0) for i in (1, 2, 3)) + bytes(13)
+HELLO = r.Message(probed=r.Probed(hello=struct.pack("<IIIBBI", LEVEL, LEVEL, 0, 1, 0, 0)))
 LOG = [entry(1, 2, struct.pack("<Q", BALLOT), BALLOT), entry(2, 3, FOUND, BALLOT),
        entry(3, 4, b"", BALLOT),
        entry(4, 5, batch(c.Command(put=c.Put(path="/a", create=True))), BALLOT),
-       entry(5, 1, b"", BALLOT)]
+       entry(5, 6, MEMBERS, BALLOT)]
 
 
 def messages():
@@ -208,6 +213,7 @@ def messages():
         "refused": r.Message(refused=r.Refused(ballot=5 << 16 | 3)),
         "stranger": r.Message(refused=r.Refused(ballot=1, stranger=True)),
         "probe": r.Message(probe=r.Probe(number=1)),
+        "hello": HELLO,
         "probed": r.Message(probed=r.Probed(number=1, promised=0)),
         "fetch": r.Message(fetch=r.Fetch(first_slot=1, last_slot=5)),
         "fetched": r.Message(fetched=r.Fetched(first_slot=1, entries=LOG)),
@@ -227,18 +233,24 @@ def envelope(message):
 P_MESSAGE, P_ENVELOPE, P_LINK, P_WAIT, P_CLIENT, P_STICK, P_UNSTICK, P_FULL, P_RESTART = range(9)
 
 
+def greeted(*parts):
+    """Adds the Hellos without which a member ignores its peers."""
+    hellos = [(P_MESSAGE, who, HELLO) for who in (0, 1)]
+    return rows(*(row for p in parts for row in (p, *(hellos if p[0] in (P_LINK, P_RESTART) else ()))))
+
+
 def peer():
     all_messages = messages()
     for name, message in all_messages.items():
         save("peer_codec", name, rows((0, 0, envelope(message)), (1, 0, message)))
-        save("peer_message", name, rows((P_LINK, 0), (P_LINK, 1), (P_MESSAGE, 0, message),
-                                        (P_WAIT, 30), (P_ENVELOPE, 0, envelope(message))))
+        save("peer_message", name, greeted((P_LINK, 0), (P_LINK, 1), (P_MESSAGE, 0, message),
+                                           (P_WAIT, 30), (P_ENVELOPE, 0, envelope(message))))
     said = lambda name, who=0: (P_MESSAGE, who, all_messages[name])
     follow = [(P_LINK, 0), said("prepare"), said("accept"), said("heartbeat")]
-    save("peer_message", "follow", rows(*follow, said("fetch"), (P_WAIT, 10), said("relinquish"),
-                                        (P_WAIT, 60), said("probed"), said("promise_empty")))
-    save("peer_message", "crash", rows(*follow, (P_RESTART,), (P_STICK,), said("prepare", 1),
-                                       said("accept"), (P_FULL,), (P_WAIT, 20), (P_UNSTICK,)))
+    save("peer_message", "follow", greeted(*follow, said("fetch"), (P_WAIT, 10), said("relinquish"),
+                                           (P_WAIT, 60), said("probed"), said("promise_empty")))
+    save("peer_message", "crash", greeted(*follow, (P_RESTART,), (P_STICK,), said("prepare", 1),
+                                          said("accept"), (P_FULL,), (P_WAIT, 20), (P_UNSTICK,)))
     more = r.Message(accept=r.Accept(
         ballot=BALLOT, previous_slot=5, chosen=5, round=3, healthy=True, lease_ms=350,
         entries=[entry(6 + i, 5, batch(command(put=c.Put(path=f"/a{i}", create=True)),
@@ -249,14 +261,14 @@ def peer():
     compared = r.Message(accept=r.Accept(
         ballot=BALLOT, previous_slot=5, chosen=7, round=3, healthy=True, lease_ms=350,
         entries=[entry(6, 5, batch(compare(0))), entry(7, 5, batch(compare(6, 1, 1, 2)))]))
-    save("peer_message", "compared", rows(*follow, (P_MESSAGE, 0, compared), (P_WAIT, 10),
-                                          said("cut"), (P_WAIT, 255), (P_RESTART,), *follow))
+    save("peer_message", "compared", greeted(*follow, (P_MESSAGE, 0, compared), (P_WAIT, 10),
+                                             said("cut"), (P_WAIT, 255), (P_RESTART,), *follow))
     ask = [(P_MESSAGE, 1, r.Message(transfer=r.Transfer(number=1, chunk=i, first_slot=1)))
            for i in range(6)]
-    save("peer_message", "checkpoint", rows(*follow, (P_MESSAGE, 0, more), (P_MESSAGE, 0, chosen),
-                                            (P_WAIT, 10), *ask, (P_RESTART,), *ask))
+    save("peer_message", "checkpoint", greeted(*follow, (P_MESSAGE, 0, more), (P_MESSAGE, 0, chosen),
+                                               (P_WAIT, 10), *ask, (P_RESTART,), *ask))
     sent = sent_by(os.path.join(CORPUS, "peer_message", "checkpoint"))
-    save("peer_message", "transferred", rows(
+    save("peer_message", "transferred", greeted(
         (P_LINK, 0), said("prepare"), said("cut"), (P_WAIT, 10), said("cut"), (P_WAIT, 40),
         *[(P_MESSAGE, 0, message) for message in sent], (P_WAIT, 10), (P_MESSAGE, 0, chosen),
         (P_RESTART,)))
@@ -266,10 +278,10 @@ def peer():
         lead += [(P_MESSAGE, 0, probed), (P_MESSAGE, 1, probed)]
     lead += [said("promise_empty"), said("promise_empty", 1), (P_WAIT, 5), said("accepted"),
              said("accepted", 1), (P_WAIT, 5), said("accepted_more"), said("accepted_more", 1)]
-    save("peer_message", "lead", rows(*lead))
-    save("peer_message", "lead_client", rows(*lead, (P_CLIENT, 0, opened(1, 1, *PUTS)),
-                                             said("accepted_more"), (P_WAIT, 20),
-                                             said("refused")))
+    save("peer_message", "lead", greeted(*lead))
+    save("peer_message", "lead_client", greeted(*lead, (P_CLIENT, 0, opened(1, 1, *PUTS)),
+                                                said("accepted_more"), (P_WAIT, 20),
+                                                said("refused")))
 
 
 # ---- the state: state_apply, state_load ----

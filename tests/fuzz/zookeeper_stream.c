@@ -133,7 +133,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct relay *r = check_calloc(1, sizeof *r);
     struct fuzz_part part;
 
-    cell_init_at(&r->cell, 1, LEVEL_LATEST);
+    cell_init(&r->cell, 1);
     make_tree(&r->cell);
     for (int i = 0; i < FUZZ_PARTS_MAX && fuzz_next(&rest, &part); i++)
         play(r, &part);

@@ -14,8 +14,7 @@ void check_members_write(struct server *n, const struct disk_job *job)
     const struct server *candidate = &n->sim->servers[ballot_member(job->promise) - 1];
     if (candidate == n && server_is_old(n))
         n->old_ballot = job->promise;
-    if (job->promise == candidate->old_ballot && n->disk.level >= LEVEL_MEMBERS &&
-        n->disk.level > n->sim->swarm.old_level)
+    if (job->promise == candidate->old_ballot && n->disk.level > SERVER_OLD_LEVEL)
         journal_fail(&n->sim->journal, VERDICT_SAFETY,
                      "member %" PRIu32 " has stored level %" PRIu32
                      ", and promises to the old program of member %" PRIu32,
@@ -25,7 +24,7 @@ void check_members_write(struct server *n, const struct disk_job *job)
 bool check_members_readable(struct server *n, struct slice envelope)
 {
     uint32_t level = said_list_level(envelope);
-    if (level > n->config.level && server_knows_lists(n))
+    if (level > n->config.level)
         journal_fail(&n->sim->journal, VERDICT_SAFETY,
                      "member %" PRIu32 " runs a program of level %" PRIu32
                      ", and is sent a list of level %" PRIu32,

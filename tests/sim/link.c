@@ -62,13 +62,6 @@ static bool finds(const struct sim *s, uint32_t server, uint32_t peer)
            s->servers[server].peer_ports[peer] == s->servers[peer].port;
 }
 
-/* The higher id would accept a call from the lower one. */
-static bool can_call_back(const struct sim *s, uint32_t low, uint32_t high)
-{
-    const struct server *caller = &s->servers[low], *called = &s->servers[high];
-    return finds(s, low, high) && server_knows_lists(caller) && server_knows_lists(called);
-}
-
 static bool is_wanted(const struct sim *s, uint32_t low, uint32_t high)
 {
     return lists(s, high, low) || finds(s, low, high);
@@ -103,8 +96,7 @@ static void on_dial(void *object, const struct queue_item *item)
     l->dialling = false;
     if (l->up || !is_wanted(s, low, high))
         return;
-    bool calls_back =
-        can_call_back(s, low, high) && s->now_ns - l->down_ns >= ms_to_ns(CALL_BACK_MS);
+    bool calls_back = finds(s, low, high) && s->now_ns - l->down_ns >= ms_to_ns(CALL_BACK_MS);
     if (!finds(s, high, low) && !calls_back) {
         if (both_ways(s, low, high) && lists(s, high, low))
             tell(s, high, low, REPLICA_LINK_REFUSED);

@@ -49,7 +49,7 @@ void operator_show_seat(struct server *to, const Coord__V1__MemberRejoin *q)
                                        .numbers = {q->seat},
                                        .addresses = {"sim"},
                                        .answering = {q->incarnation & ~(uint64_t)STRANGER_BIT}};
-    if (to->replica != NULL && server_knows_lists(to))
+    if (to->replica != NULL)
         member_admin_set_seats(replica_engine(to->replica), &seats);
 }
 

@@ -23,11 +23,6 @@ static uint8_t stored_rank(const struct server *n, uint8_t series)
     return rank_in(state_revocations(replica_state(n->replica)), series);
 }
 
-static bool shares(const struct server *n)
-{
-    return server_is_up(n) && n->config.level >= LEVEL_BOUNDS;
-}
-
 static void offer(struct sim *s, struct server *n)
 {
     struct revoker *r = &s->revoker;
@@ -54,7 +49,7 @@ static void on_time(void *object, const struct queue_item *item)
     if (s->phase > PHASE_FAULTS || r->newest == UINT8_MAX)
         return;
     struct server *n = &s->servers[prng_below(&r->random, s->servers_count)];
-    if (shares(n) && !server_is_paused(n))
+    if (server_is_up(n) && !server_is_paused(n))
         offer(s, n);
     sim_after(s, sim_around_ms(&r->random, EVERY_MS), on_time, s, 0, 0, 0, NULL);
 }
@@ -70,7 +65,7 @@ bool revoker_is_done(const struct sim *s, char *why, size_t why_bytes)
 {
     const struct server *first = NULL;
     for (const struct server *n = s->servers; n < s->servers + s->servers_count; n++) {
-        if (!server_is_sound(s, n->id) || !shares(n))
+        if (!server_is_sound(s, n->id) || n->replica == NULL)
             continue;
         first = first == NULL ? n : first;
         bool stores = replica_members(n->replica)->level >= LEVEL_BOUNDS;

@@ -174,13 +174,11 @@ void server_list_peers(struct server *n);
 void server_halt_removed(struct server *n);
 /* Restarts it with the other program, if its disk allows that. */
 void server_switch_program(struct server *n);
+/* The old program is today's code at the level before the latest. */
+enum { SERVER_OLD_LEVEL = LEVEL_LATEST - 1 };
 static inline bool server_is_old(const struct server *n)
 {
     return n->config.level < LEVEL_LATEST;
-}
-static inline bool server_knows_lists(const struct server *n)
-{
-    return n->config.level >= LEVEL_MEMBERS;
 }
 
 const struct state *server_state(const struct server *n);

@@ -74,13 +74,11 @@ void server_found(struct server *n)
     }
     if (w->age_days != 0)
         n->disk.durable.promised = age_first_ballot(n->sim);
-    if (w->command_every_ms == 0)
-        return;
     if ((n->index + n->sim->seed) % w->members >= w->old_programs) {
         c->level = LEVEL_LATEST;
         c->level_hold = w->level_hold != 0;
     } else {
-        c->level = w->old_level;
+        c->level = SERVER_OLD_LEVEL;
     }
 }
 
@@ -119,9 +117,9 @@ void server_switch_program(struct server *n)
     if (prng_chance(&n->sim->member_random, 1, 2))
         server_take(n, &(struct server_input){.kind = REPLICA_EVENT_STOP});
     server_ends(n, upgrade ? "it is upgraded" : "it goes back to the old program if it can");
-    if (!upgrade && n->disk.level > n->sim->swarm.old_level)
+    if (!upgrade && n->disk.level > SERVER_OLD_LEVEL)
         return;
     n->sim->journal.counts[upgrade ? COUNT_UPGRADES : COUNT_DOWNGRADES]++;
-    n->config.level = upgrade ? LEVEL_LATEST : n->sim->swarm.old_level;
+    n->config.level = upgrade ? LEVEL_LATEST : SERVER_OLD_LEVEL;
     n->config.level_hold = false;
 }

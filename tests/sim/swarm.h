@@ -86,10 +86,9 @@ struct swarm {
         client_crash_every_ms;
     uint32_t leader_bias_ppm; /* chance that a fault looks for the leader */
     /* members and levels */
-    uint32_t command_every_ms; /* of the operator; 0: all servers run the first release's level */
-    uint32_t commands_mask;    /* the kinds that it uses */
+    uint32_t command_every_ms;       /* of the operator; 0: there is none */
+    uint32_t commands_mask;          /* the kinds that it uses */
     uint32_t voters_min, listed_max; /* it asks for no fewer voters, and no more members */
-    uint32_t old_level;              /* of the old program */
     uint32_t old_programs;           /* at most so many at a time */
     uint32_t level_hold, level_after_ms;
     uint32_t program_every_ms, outage_every_ms;

@@ -198,7 +198,8 @@ static void say_ballot(struct buffer *to, uint64_t ballot)
 /* `5 (put /a)` */
 static void say_entry(struct buffer *to, const struct log_entry *entry)
 {
-    static const char *const kinds[] = {"the same", "noop", "leader start", "found", "open"};
+    static const char *const kinds[] = {"the same", "noop", "leader start",
+                                        "found",    "open", [ENTRY_MEMBERS] = "members"};
 
     words(to, "%llu (", (unsigned long long)entry->slot);
     if (entry->kind == ENTRY_BATCH)
@@ -316,6 +317,15 @@ static void say_state(struct buffer *to, const struct message *m)
     }
 }
 
+static void say_hello(struct buffer *to, const struct message *m)
+{
+    struct reader r = reader_of(blob_slice(m->hello));
+
+    words(to, "hello");
+    say_number(to, "level", reader_u32(&r));
+    say_number(to, "stored", reader_u32(&r));
+}
+
 void words_of_message(struct buffer *to, const struct message *m)
 {
     switch (m->kind) {
@@ -329,6 +339,9 @@ void words_of_message(struct buffer *to, const struct message *m)
     case MESSAGE_TRANSFERRED:
     case MESSAGE_STATE_HASH:
         say_state(to, m);
+        break;
+    case MESSAGE_HELLO:
+        say_hello(to, m);
         break;
     default:
         say_election(to, m);
@@ -365,6 +378,8 @@ bool words_of_disk(struct buffer *to, const struct effect *e)
         words(to, "write: leases are up to %u ms", e->lease_ms);
     } else if (e->kind == EFFECT_PERSIST_FLOOR) {
         words(to, "write: the log begins behind slot %llu", (unsigned long long)e->last_slot);
+    } else if (e->kind == EFFECT_PERSIST_RECORD) {
+        words(to, "write: the member record, of level %llu", (unsigned long long)e->number);
     } else if (e->kind == EFFECT_READ_LOG) {
         words(to, "read slots %llu to %llu", (unsigned long long)e->first_slot,
               (unsigned long long)e->last_slot);

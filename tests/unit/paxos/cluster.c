@@ -297,7 +297,7 @@ void cluster_wipe(struct cluster *c, int i)
 
 struct cluster *cluster_new(int count)
 {
-    return cluster_new_at(count, LEVEL_FIRST);
+    return cluster_new_at(count, LEVEL_LATEST);
 }
 
 struct cluster *cluster_new_at(int count, uint32_t level)

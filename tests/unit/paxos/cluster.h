@@ -10,7 +10,8 @@ enum {
     CLUSTER_MAX = 5,
     CLUSTER_JOINERS_MAX = 2,
     CLUSTER_QUEUE_MAX = 4096,
-    CLUSTER_TAKEN_MAX = 256
+    CLUSTER_TAKEN_MAX = 256,
+    LEVEL_BEFORE = LEVEL_LATEST - 1, /* of the old program in a rolling upgrade */
 };
 
 struct letter {

@@ -80,15 +80,52 @@ void solo_run(int ms)
     cluster_run(solo.cluster, ms);
 }
 
-void solo_link(int peer, bool up)
+static void feed_hello(int from, uint32_t level, uint32_t stored, const struct cell_config *list)
+{
+    struct buffer b = BUFFER_INIT, encoded = BUFFER_INIT;
+
+    if (list != NULL)
+        cell_encode(list, &encoded);
+    buffer_put_u32(&b, level);
+    buffer_put_u32(&b, stored);
+    buffer_put_u32(&b, 0); /* no hold */
+    buffer_put_u8(&b, !solo.hellos_lack_state);
+    buffer_put_u8(&b, 0); /* wants no answer */
+    buffer_put_slice(&b, buffer_slice(&encoded));
+    struct message m = {.kind = MESSAGE_HELLO, .hello = blob_copy(buffer_slice(&b))};
+    cluster_feed(solo.cluster, from, SELF, &m);
+    message_release(&m);
+    buffer_release(&encoded);
+    buffer_release(&b);
+}
+
+/* A server ignores a peer that has not greeted it on this link (HE1). */
+static void greet(int peer)
+{
+    const struct machine *m = &solo.cluster->machines[peer];
+
+    feed_hello(peer, m->level, paxos_level_stored(m->paxos), paxos_members(m->paxos));
+}
+
+void solo_link_silently(int peer, bool up)
 {
     solo_step((struct paxos_event){.kind = PAXOS_EVENT_LINK, .from = (uint32_t)peer + 1, .up = up});
+}
+
+void solo_link(int peer, bool up)
+{
+    solo_link_silently(peer, up);
+    if (up)
+        greet(peer);
 }
 
 void solo_restart(void)
 {
     cluster_crash(solo.cluster, SELF);
     cluster_start(solo.cluster, SELF);
+    for (int i = 0; i < solo.cluster->count; i++)
+        if (i != SELF && solo.cluster->machines[i].paxos != NULL)
+            greet(i);
     forget_letters();
 }
 
@@ -102,19 +139,8 @@ uint64_t solo_stand(void)
 
 void solo_hello(int from, uint32_t level, uint32_t stored, const struct cell_config *list)
 {
-    struct buffer b = BUFFER_INIT, encoded = BUFFER_INIT;
-
-    if (list != NULL)
-        cell_encode(list, &encoded);
-    buffer_put_u32(&b, level);
-    buffer_put_u32(&b, stored);
-    buffer_put_u32(&b, 0); /* no hold */
-    buffer_put_u8(&b, !solo.hellos_lack_state);
-    buffer_put_u8(&b, 0); /* wants no answer */
-    buffer_put_slice(&b, buffer_slice(&encoded));
-    solo_say(from, (struct message){.kind = MESSAGE_HELLO, .hello = blob_copy(buffer_slice(&b))});
-    buffer_release(&encoded);
-    buffer_release(&b);
+    forget_letters();
+    feed_hello(from, level, stored, list);
 }
 
 void solo_acknowledge(int from)

@@ -29,8 +29,10 @@ struct paxos *solo_core(void);
 void solo_step(struct paxos_event e);
 void solo_say(int from, struct message m); /* releases the message */
 void solo_run(int ms);
+/* After a link has come up, and after a restart, the peers greet the member. */
 void solo_link(int peer, bool up);
 void solo_restart(void);
+void solo_link_silently(int peer, bool up); /* without the peer's Hello */
 /* PEER names the member as its heir. Returns its ballot, when it has sent its Prepare. */
 uint64_t solo_stand(void);
 /* The Hello of a program of this level that has stored `stored`. `list` may be NULL. */

@@ -59,6 +59,7 @@ static void begin(struct fixture *f)
     struct paxos_config config = {.ids = {1, 2, 3},
                                   .members_count = 3,
                                   .self = 1,
+                                  .level = LEVEL_LATEST,
                                   .incarnation = 9,
                                   .promised = ballot_make(1, LEADER),
                                   .floor = FLOOR,

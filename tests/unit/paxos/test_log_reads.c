@@ -13,7 +13,7 @@ static void short_memory(struct paxos_config *config)
 /* The member leads. OTHER has missed three values, and the first two are only on the disk. */
 static void leave_other_behind(void)
 {
-    solo_lead(cluster_new_with(3, LEVEL_FIRST, short_memory));
+    solo_lead(cluster_new_with(3, LEVEL_LATEST, short_memory));
     solo_link(OTHER, false);
     for (int i = 0; i < 3; i++) {
         CU_ASSERT_TRUE_FATAL(cluster_propose(solo.cluster, SELF, "x"));

@@ -247,27 +247,32 @@ static void test_promises__chosen_values_are_not_sent_again_while_they_are_under
     cluster_free(c);
 }
 
+static uint64_t fetched_last;
+
 static bool fetch_from_a_later_ballot(struct cluster *c, struct letter *l)
 {
-    for (uint32_t i = 0; l->message.kind == MESSAGE_FETCHED && i < l->message.entries_count; i++)
+    for (uint32_t i = 0; l->message.kind == MESSAGE_FETCHED && i < l->message.entries_count; i++) {
         l->message.entries[i].ballot = paxos_promised(c->machines[l->to].paxos) + 1;
+        fetched_last = l->message.entries[i].slot;
+    }
     return count_fetched(c, l);
 }
 
-static void test_promises__a_candidate_at_level_1_gives_up_when_it_fetches_a_later_ballot(void)
+static void test_promises__a_candidate_that_fetches_a_later_ballot_stores_that_it_is_chosen(void)
 {
     struct cluster *c = with_one_ahead();
+    struct member_record record;
 
     c->intercept = fetch_from_a_later_ballot;
-    CU_ASSERT_EQUAL(cluster_leader(c, 3000), -1);
-    CU_ASSERT_TRUE(fetched_max > 0);
-    c->intercept = count_fetched;
-    CU_ASSERT_TRUE(cluster_leader(c, PATIENCE_MS) >= 0);
+    int leader = cluster_leader(c, PATIENCE_MS);
+    CU_ASSERT_TRUE_FATAL(leader >= 0 && fetched_max > 0);
+    CU_ASSERT_TRUE(member_record_decode(blob_slice(c->machines[leader].record), &record));
+    CU_ASSERT_TRUE(record.chosen >= fetched_last);
     cluster_free(c);
 }
 
 static const struct test_case cases[] = {
-    TEST(test_promises__a_candidate_at_level_1_gives_up_when_it_fetches_a_later_ballot),
+    TEST(test_promises__a_candidate_that_fetches_a_later_ballot_stores_that_it_is_chosen),
     TEST(test_promises__chosen_values_are_not_sent_again_while_they_are_under_way),
     TEST(test_promises__half_a_promise_hides_nothing_that_was_chosen),
     TEST(test_promises__what_is_large_is_not_sent_again_while_it_is_under_way),

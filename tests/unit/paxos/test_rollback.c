@@ -190,7 +190,10 @@ static void test_rollback__a_crash_right_after_the_write_does_not_hide_it(void)
         cluster_disk(s.c, s.victim, false);
         while (!cluster_applied(s.c, s.leader, "9"))
             cluster_run(s.c, 1);
+        s.c->machines[s.leader].paused = true; /* what it has sent arrives before its links end */
+        cluster_run(s.c, 1);
         cluster_crash(s.c, s.leader);
+        s.c->machines[s.leader].paused = false;
         cluster_restore(s.c, s.victim, &s.backup);
         if (!of_leader)
             cluster_start(s.c, s.leader);

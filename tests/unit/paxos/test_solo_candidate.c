@@ -44,7 +44,7 @@ static bool chooses(const char *text)
 static void test_candidate__the_value_of_the_highest_ballot_wins_in_either_order(void)
 {
     for (int newer_first = 0; newer_first <= 1; newer_first++) {
-        stand(5, LEVEL_FIRST);
+        stand(5, LEVEL_LATEST);
         struct message older =
             with_value(promise(solo.chosen, 0, true), solo.chosen + 1, solo.ballot, "old");
         struct message newer =
@@ -59,7 +59,7 @@ static void test_candidate__the_value_of_the_highest_ballot_wins_in_either_order
 
 static void test_candidate__a_promise_of_an_earlier_ballot_does_not_count(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     struct message late = promise(solo.chosen, 0, true);
 
     late.ballot -= ballot_make(1, 0);
@@ -71,7 +71,7 @@ static void test_candidate__a_promise_of_an_earlier_ballot_does_not_count(void)
 /* The promiser has learned more between two sendings. Each sending has lost one chunk. */
 static void test_candidate__chunks_of_two_different_promises_are_not_mixed(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     uint64_t slot = solo.chosen + 1;
 
     solo_say(PEER, with_value(promise(slot - 2, 0, false), slot - 1, solo.ballot, "known"));
@@ -85,7 +85,7 @@ static void test_candidate__chunks_of_two_different_promises_are_not_mixed(void)
 
 static void test_candidate__a_promise_that_lacks_a_chunk_or_a_row_does_not_count(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     uint64_t chosen = solo.chosen;
 
     solo_say(PEER, with_value(promise(chosen, 0, false), chosen + 1, solo.ballot, "a"));
@@ -110,7 +110,7 @@ static void say_named(uint64_t named_ballot)
 
 static void test_candidate__a_row_without_its_value_counts_only_if_one_as_good_is_here(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     say_named(solo.ballot);
     CU_ASSERT_FALSE(leads());
     solo_say(PEER, with_value(promise(solo.chosen, 0, false), solo.chosen + 1, solo.ballot, "a"));
@@ -123,7 +123,7 @@ static void test_candidate__a_row_without_its_value_counts_only_if_one_as_good_i
 
 static void test_candidate__a_late_fetched_value_does_not_replace_a_quorum_of_promises(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     solo_say(PEER, fetched(solo.chosen + 1, "a"));
     CU_ASSERT_FALSE(leads());
     solo_end();
@@ -131,7 +131,7 @@ static void test_candidate__a_late_fetched_value_does_not_replace_a_quorum_of_pr
 
 static void test_candidate__what_was_promised_survives_a_recovery_in_several_pieces(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     uint64_t chosen = solo.chosen;
 
     solo_say(PEER, with_value(promise(chosen + 2, 0, true), chosen + 3, solo.ballot, "c"));
@@ -147,7 +147,7 @@ static void test_candidate__what_was_promised_survives_a_recovery_in_several_pie
 
 static void test_candidate__a_full_disk_ends_its_attempt(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     solo_say(PEER, promise(solo.chosen + 2, 0, true));
     solo.machine->disk_full = true;
     solo_say(PEER, fetched(solo.chosen + 1, "a"));
@@ -219,7 +219,7 @@ static void test_candidate__it_outbids_the_highest_ballot_that_it_has_heard_of(v
 
 static void test_candidate__it_accepts_no_rivals_bid(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     solo_say(OTHER, (struct message){.kind = MESSAGE_PROBE, .bid = true});
     CU_ASSERT_TRUE(solo_expect(OTHER, MESSAGE_PROBED)->happy);
     solo_end();
@@ -294,7 +294,7 @@ static void test_candidate__an_heir_waits_for_the_leases_from_before_its_restart
 
 static void test_candidate__it_gives_up_at_once_if_what_it_lacks_was_cut(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     solo_say(PEER, promise(solo.chosen + 2, 0, true));
     solo_say(OTHER, (struct message){.kind = MESSAGE_FETCHED, .checkpoint = solo.chosen});
     CU_ASSERT_EQUAL(paxos_role(solo_core()), PAXOS_CANDIDATE);
@@ -306,7 +306,7 @@ static void test_candidate__it_gives_up_at_once_if_what_it_lacks_was_cut(void)
 
 static void test_candidate__its_attempt_lasts_while_new_values_arrive(void)
 {
-    stand(3, LEVEL_FIRST);
+    stand(3, LEVEL_LATEST);
     for (uint32_t chunk = 0; chunk < 4; chunk++) {
         solo_run(PAXOS_LEASE_MS_DEFAULT);
         solo_say(PEER, with_value(promise(solo.chosen, chunk, chunk == 3), solo.chosen + 1 + chunk,

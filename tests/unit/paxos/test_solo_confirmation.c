@@ -47,7 +47,7 @@ static void test_confirmation__a_removed_member_does_not_confirm_for_its_success
 /* It and one peer are a majority (C2), but that peer alone could not confirm it again. */
 static void test_confirmation__a_confirmed_copy_votes_after_a_restart_while_a_peer_is_down(void)
 {
-    start_on_a_copy(LEVEL_FIRST);
+    start_on_a_copy(LEVEL_LATEST);
     hear_both_peers();
     cluster_crash(solo.cluster, OTHER);
     solo_restart();
@@ -57,7 +57,7 @@ static void test_confirmation__a_confirmed_copy_votes_after_a_restart_while_a_pe
 
 static void test_confirmation__a_confirmed_copy_sleeps_when_it_has_nothing_to_do(void)
 {
-    start_on_a_copy(LEVEL_FIRST);
+    start_on_a_copy(LEVEL_LATEST);
     hear_both_peers();
     CU_ASSERT_TRUE(votes());
     solo_run(1);

@@ -148,8 +148,8 @@ static bool votes_later(void)
 static void test_copy__it_waits_for_a_member_of_every_quorum_of_either_kind(void)
 {
     for (int accepts = 0; accepts <= 1; accepts++) {
-        solo_follow(
-            cluster_new_with(5, LEVEL_FIRST, accepts ? small_accept_quorum : small_prepare_quorum));
+        solo_follow(cluster_new_with(5, LEVEL_LATEST,
+                                     accepts ? small_accept_quorum : small_prepare_quorum));
         solo.machine->copied = true;
         solo_restart();
         solo_say(PEER, solo_accept());
@@ -196,7 +196,7 @@ test_walls__a_wall_clock_that_steps_back_widens_the_range_and_an_absurd_one_does
     report_wall(wall_ms);
     for (int i = 0; i < 3; i += 2) {
         solo_link(i, false);
-        solo_link(i, true);
+        solo_link_silently(i, true); /* the peer itself will greet */
     }
     cluster_run(solo.cluster, 10);
     CU_ASSERT_TRUE(paxos_walls(solo_core(), solo.cluster->now_ns, wall_ms).slowest_ms >

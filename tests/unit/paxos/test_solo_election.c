@@ -140,6 +140,7 @@ static void test_election__a_slow_election_does_not_slow_the_next_one(void)
             promise(paxos_promised(solo_core()));
             depose();
         } else {
+            solo_link(PEER, true);
             solo_say(PEER, solo_accept());
         }
         (void)await_probe_ms();
@@ -154,6 +155,7 @@ static void test_election__the_loser_of_two_crossing_bids_leaves_the_field_to_th
 {
     lose_leader(3);
     answer_until_it_bids(OTHER);
+    solo_link(PEER, true);
     solo_say(PEER, (struct message){.kind = MESSAGE_PROBE, .number = 1, .bid = true});
     CU_ASSERT_FALSE(solo_expect(PEER, MESSAGE_PROBED)->happy);
     answer(OTHER, true);

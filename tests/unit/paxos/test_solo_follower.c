@@ -170,7 +170,7 @@ static void small_promises(struct paxos_config *config)
 
 static void test_follower__a_chunk_of_a_promise_has_at_most_promise_entries(void)
 {
-    solo_follow(cluster_new_with(3, LEVEL_FIRST, small_promises));
+    solo_follow(cluster_new_with(3, LEVEL_LATEST, small_promises));
     accept_two();
     CU_ASSERT_TRUE(promises_the_value(prepare(solo_ballot(OTHER, 1)), 0));
     CU_ASSERT_EQUAL(solo_expect(OTHER, MESSAGE_PROMISE)->chunk, 1);
@@ -246,7 +246,7 @@ static void test_follower__a_snapshot_is_taken_only_from_a_bound_directory_of_th
     CU_ASSERT_FALSE(paxos_knows(solo_core(), PEER + 1, incarnation + 1));
     CU_ASSERT_FALSE(paxos_linked(solo_core(), 99) || paxos_awaits(solo_core(), 99));
     solo_link(PEER, false);
-    solo_link(PEER, true); /* release 0.1 sends no Hello */
+    solo_link_silently(PEER, true);
     CU_ASSERT_FALSE(paxos_knows(solo_core(), PEER + 1, incarnation));
     solo_say(PEER, with_value(solo_accept(), solo.chosen + 1, solo.ballot, "x"));
     CU_ASSERT_EQUAL(paxos_last_slot(solo_core()), solo.chosen);

@@ -140,7 +140,7 @@ static void test_leader__an_entry_that_fills_a_message_is_sent_alone_and_in_its_
 
     memset(large, 'x', MESSAGE_VALUES_BYTES_MAX + 1);
     for (int from_disk = 0; from_disk <= 1; from_disk++) {
-        solo_lead(cluster_new_with(3, LEVEL_FIRST, from_disk ? short_memory : NULL));
+        solo_lead(cluster_new_with(3, LEVEL_LATEST, from_disk ? short_memory : NULL));
         struct message fetch = {
             .kind = MESSAGE_FETCH, .first_slot = solo.chosen + 1, .last_slot = solo.chosen + 3};
 
@@ -164,7 +164,7 @@ static void test_leader__an_entry_that_fills_a_message_is_sent_alone_and_in_its_
 /* OTHER returns, and the leader begins to read what it has missed. */
 static struct paxos_read begin_read(void)
 {
-    solo_lead(cluster_new_with(3, LEVEL_FIRST, short_memory));
+    solo_lead(cluster_new_with(3, LEVEL_LATEST, short_memory));
     solo_link(OTHER, false);
     choose("a");
     choose("b");
@@ -329,7 +329,7 @@ static void test_leader__a_backlog_from_memory_or_disk_is_sent_within_the_window
 
     memset(half, 'x', FLOW_BYTES_MIN / 2);
     for (int from_disk = 0; from_disk <= 1; from_disk++) {
-        solo_lead(cluster_new_with(3, LEVEL_FIRST, from_disk ? short_memory : NULL));
+        solo_lead(cluster_new_with(3, LEVEL_LATEST, from_disk ? short_memory : NULL));
         solo_link(OTHER, false);
         for (int i = 0; i < 5; i++)
             choose(half);

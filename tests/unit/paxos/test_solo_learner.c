@@ -36,7 +36,7 @@ static struct message fetched(uint64_t slot)
 
 static void test_learner__chosen_values_are_served_from_the_disk_and_no_others(void)
 {
-    solo_follow(cluster_new_with(3, LEVEL_FIRST, short_memory));
+    solo_follow(cluster_new_with(3, LEVEL_LATEST, short_memory));
     choose("a");
     choose("b");
     solo_say(PEER, with_value(solo_accept(), solo.chosen + 1, solo.ballot, "not chosen"));
@@ -92,7 +92,7 @@ static void hear_of_a_change(uint32_t level)
 
 static void test_learner__from_level_2_on_the_disk_shows_that_a_fetched_row_is_chosen(void)
 {
-    hear_of_a_change(LEVEL_MEMBERS);
+    hear_of_a_change(LEVEL_LATEST);
     solo_say(OTHER, fetched(solo.chosen + 1));
     solo_run(1);
     CU_ASSERT_EQUAL(solo_record().chosen, solo.chosen + 1);

@@ -175,11 +175,11 @@ static void test_lists__only_a_leader_that_has_applied_the_newest_list_may_chang
     CU_ASSERT_FALSE(paxos_can_change(solo_core()));
     solo_end();
 
-    solo_lead(cluster_new_at(3, LEVEL_MEMBERS));
+    solo_lead(cluster_new(3));
     struct cell_config list = solo_next_list(0);
 
     CU_ASSERT_TRUE(paxos_can_change(solo_core()));
-    solo_hello(PEER, LEVEL_MEMBERS, LEVEL_MEMBERS, &list);
+    solo_hello(PEER, LEVEL_LATEST, LEVEL_LATEST, &list);
     CU_ASSERT_FALSE(paxos_can_change(solo_core()));
     solo_end();
 }
@@ -215,7 +215,7 @@ static void upgrade(void)
 {
     solo.machine->level = LEVEL_LATEST;
     solo_restart();
-    solo_hello(PEER, LEVEL_LATEST, LEVEL_MEMBERS, NULL);
+    solo_hello(PEER, LEVEL_LATEST, LEVEL_BEFORE, NULL);
     solo.chosen = paxos_chosen(solo_core());
 }
 
@@ -223,13 +223,13 @@ static void upgrade(void)
 static void test_lists__the_level_of_a_list_is_stored_no_later_than_the_list(void)
 {
     for (int by_hello = 0; by_hello <= 1; by_hello++) {
-        solo_follow(cluster_new_at(3, LEVEL_MEMBERS));
+        solo_follow(cluster_new_at(3, LEVEL_BEFORE));
         struct cell_config list = solo_next_list(0);
 
         upgrade();
         list.level = LEVEL_LATEST;
         if (by_hello)
-            solo_hello(PEER, LEVEL_LATEST, LEVEL_MEMBERS, &list);
+            solo_hello(PEER, LEVEL_LATEST, LEVEL_BEFORE, &list);
         else
             solo_say(PEER, with_list(solo_accept(), solo.chosen + 1, solo.ballot, &list));
         solo_run(1);
@@ -245,18 +245,18 @@ static void hold_level(struct paxos_config *config)
 
 static void test_lists__the_setting_holds_the_level_from_the_start(void)
 {
-    solo_follow(cluster_new_at(3, LEVEL_MEMBERS));
+    solo_follow(cluster_new_at(3, LEVEL_BEFORE));
     solo.cluster->configure = hold_level;
     upgrade();
     CU_ASSERT_TRUE(paxos_level_on_hold(solo_core()));
     solo_end();
 }
 
-/* Whether a peer that returns with release 0.1 is sent a Prepare. */
+/* Whether a peer that returns without a Hello is sent a Prepare. */
 static bool asks_an_old_program(void)
 {
     solo_link(OTHER, false);
-    solo_link(OTHER, true);
+    solo_link_silently(OTHER, true);
     (void)solo_stand();
     return solo_sent(OTHER, MESSAGE_PREPARE) != NULL;
 }
@@ -306,7 +306,7 @@ static void test_lists__the_first_leader_of_new_voters_waits_for_no_grant_to_the
 static void test_lists__a_hello_is_repeated_only_to_a_peer_whose_stored_level_differs(void)
 {
     solo_follow(cluster_new_at(3, LEVEL_LATEST));
-    solo_hello(OTHER, LEVEL_LATEST, LEVEL_MEMBERS, paxos_members(solo_core()));
+    solo_hello(OTHER, LEVEL_LATEST, LEVEL_BEFORE, paxos_members(solo_core()));
     solo_run(2 * PAXOS_LEASE_MS_DEFAULT);
     CU_ASSERT_PTR_NOT_NULL(solo_sent(OTHER, MESSAGE_HELLO));
     CU_ASSERT_PTR_NULL(solo_sent(PEER, MESSAGE_HELLO));

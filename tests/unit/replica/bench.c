@@ -151,7 +151,7 @@ static struct bench *make(uint32_t members_count, uint32_t lease_ms, uint32_t le
 
 struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms)
 {
-    return make(members_count, lease_ms, 0);
+    return make(members_count, lease_ms, LEVEL_LATEST);
 }
 
 struct bench *bench_new_at(uint32_t level)

@@ -261,6 +261,7 @@ struct cell *cell_new(void)
     c->now_ns = NS_PER_S;
     memset(c->config.cell, 0xce, sizeof c->config.cell);
     c->config.members_count = CELL_MEMBERS;
+    c->config.level = LEVEL_LATEST;
     for (uint32_t i = 0; i < CELL_MEMBERS; i++) {
         c->members[i].chunk_bytes = CHUNK_READ_BYTES;
         c->config.members[i].id = i + 1;

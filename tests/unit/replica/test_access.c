@@ -59,7 +59,7 @@ static void begin(void)
 {
     static const char *const paths[] = {"/a", "/a/hidden", "/a/open", "/a/secret"};
 
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     b->principal = "member:1";
     root = bench_session(b, 1);
     b->principal = "alice";

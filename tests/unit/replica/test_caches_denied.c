@@ -26,7 +26,7 @@ static void set_list(struct bench *b, const char *path)
  * comparison that reads past its end. */
 static void test_caches_denied__a_list_invalidates_its_subtree_and_not_the_name_behind_it(void)
 {
-    struct bench *b = bench_new_at(LEVEL_LATEST);
+    struct bench *b = bench_new(1);
     struct bench_session reader = keeper_new(b, 1);
 
     CU_ASSERT_EQUAL(keeper_get(b, &reader, "/a-folder-with-a-long-name/x").cached, 1);
@@ -41,7 +41,7 @@ static void test_caches_denied__a_list_invalidates_its_subtree_and_not_the_name_
 
 static void test_caches_denied__a_list_on_the_root_invalidates_the_root_and_all_below_it(void)
 {
-    struct bench *b = bench_new_at(LEVEL_LATEST);
+    struct bench *b = bench_new(1);
     struct bench_session reader = keeper_new(b, 1);
 
     CU_ASSERT_EQUAL(keeper_get(b, &reader, "/").cached, 1);

@@ -30,7 +30,6 @@ static void separate(struct cell *c, const char *sites)
 
 static struct cell *started(struct cell *c, const char *sites, int leader)
 {
-    c->config.level = LEVEL_LATEST;
     separate(c, sites);
     cell_start_all(c);
     (void)cell_leader(c);

@@ -82,7 +82,7 @@ static uint64_t revision(void)
 
 static void begin(void)
 {
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     b->principal = "member:1";
     root = bench_session(b, 1);
     b->principal = "alice";

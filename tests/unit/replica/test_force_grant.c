@@ -61,7 +61,7 @@ static void force_behind(Coord__V1__Write *write, bool queued, bool ends_grant)
 
     answer = bench_answer(b, stream);
     CU_ASSERT_EQUAL(answer->status,
-                    ends_grant ? COORD__V1__STATUS__THROTTLED : COORD__V1__STATUS__OK);
+                    ends_grant ? COORD__V1__STATUS__STALE_SEQUENCER : COORD__V1__STATUS__OK);
     CU_ASSERT_EQUAL(bench_beat(b, &holder) == COORD__V1__STATUS__NOT_HELD, !ends_grant);
     CU_ASSERT_EQUAL(bench_beat(b, &next), COORD__V1__STATUS__OK);
     coord__v1__answer__free_unpacked(answer, NULL);
@@ -106,7 +106,7 @@ static void test_force_grant__other_writes_of_the_holder_do_not_delay_it(void)
     force_behind_each_write(false);
 }
 
-static void test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant(void)
+static void test_force_grant__it_is_refused_behind_the_end_of_the_grant(void)
 {
     force_behind_each_write(true);
 }
@@ -114,7 +114,7 @@ static void test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant(void
 /* Forces the lock behind a Keep of this handle, and perhaps its release. Returns the status. */
 static int force_behind_keep(uint64_t handle, bool released)
 {
-    struct bench *b = bench_new_at(LEVEL_ACCESS); /* the first with kept locks */
+    struct bench *b = bench_new(1);
     struct bench_session holder = bench_session(b, 1), next = bench_session(b, 2);
     uint64_t stream = bench_open(b, REPLICA_STREAM_EXECUTE), session, generation;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
@@ -193,7 +193,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_force_grant__other_writes_of_the_holder_do_not_delay_it),
-        TEST(test_force_grant__it_is_not_ordered_behind_the_end_of_the_grant),
+        TEST(test_force_grant__it_is_refused_behind_the_end_of_the_grant),
         TEST(test_force_grant__keeps_of_the_holder_do_not_delay_it),
         TEST(test_force_grant__a_deposed_leader_does_not_call_a_live_grant_stale),
     };

@@ -18,7 +18,7 @@ static int rows_count(const struct bench *b)
 
 static void test_keep_readings__a_reading_of_the_clock_that_waits_for_the_disk_is_logged_once(void)
 {
-    struct bench *b = bench_new_at(LEVEL_LATEST);
+    struct bench *b = bench_new(1);
     struct bench_session s = bench_session(b, 1);
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__Keep op = COORD__V1__KEEP__INIT;

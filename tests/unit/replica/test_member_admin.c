@@ -8,6 +8,8 @@
 
 enum { OK = COORD__V1__STATUS__OK };
 
+enum { LEVEL_BEFORE = LEVEL_LATEST - 1 }; /* of the old program in a rolling upgrade */
+
 static const Coord__V1__MemberStatus *status(struct cell *c)
 {
     return admin_do(c, NULL)->member;
@@ -25,8 +27,8 @@ static struct cell *led_by_the_first(uint32_t level)
 
 static void upgrade(struct cell *c, int i)
 {
-    cell_crash(c, i);
     c->config.level = LEVEL_LATEST;
+    cell_crash(c, i);
     cell_start(c, i);
     cell_run(c, 1000);
 }
@@ -298,7 +300,7 @@ static void test_admin__leadership_follows_priority_at_most_once_a_minute(void)
 
 static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
 {
-    struct cell *c = led_by_the_first(0);
+    struct cell *c = led_by_the_first(LEVEL_BEFORE);
 
     c->config.level_after_ms = 5000;
     upgrade(c, 1);
@@ -306,7 +308,7 @@ static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
     cell_hand_over(c, 0, 1);
     cell_run(c, 6000);
     CU_ASSERT(strstr(admin_ask(c, RAISE())->message, "member 1 runs an older program") != NULL);
-    CU_ASSERT(status(c)->stored_level == LEVEL_FIRST && status(c)->level_rise_ms == 0);
+    CU_ASSERT(status(c)->stored_level == LEVEL_BEFORE && status(c)->level_rise_ms == 0);
     upgrade(c, 0);
     CU_ASSERT(status(c)->level_rise_ms > 3900 && status(c)->level_rise_ms < 4100);
     cell_run(c, 4200);
@@ -316,7 +318,7 @@ static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
 
 static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
 {
-    struct cell *c = led_by_the_first(0);
+    struct cell *c = led_by_the_first(LEVEL_BEFORE);
 
     c->config.level_after_ms = 100;
     upgrade(c, 2);
@@ -324,7 +326,7 @@ static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
     upgrade(c, 1);
     upgrade(c, 0);
     cell_run(c, 1000);
-    CU_ASSERT(status(c)->level_hold && status(c)->stored_level == LEVEL_FIRST);
+    CU_ASSERT(status(c)->level_hold && status(c)->stored_level == LEVEL_BEFORE);
     cell_crash(c, 2);
     CU_ASSERT(admin_ask(c, RAISE())->status == COORD__V1__STATUS__UNSUPPORTED);
     CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 3)))->member->level, LEVEL_LATEST);
@@ -334,7 +336,7 @@ static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
 
 static void test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write(void)
 {
-    struct cell *c = led_by_the_first(0);
+    struct cell *c = led_by_the_first(LEVEL_BEFORE);
 
     upgrade(c, 1);
     upgrade(c, 2);
@@ -342,7 +344,7 @@ static void test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write(void)
     cell_run(c, 100);
     c->members[2].disk_stuck = true;
     CU_ASSERT(strstr(admin_ask(c, RAISE(NUMBERS(without, 1)))->message, "not writing: 3") != NULL);
-    CU_ASSERT_EQUAL_FATAL(status(c)->stored_level, LEVEL_FIRST);
+    CU_ASSERT_EQUAL_FATAL(status(c)->stored_level, LEVEL_BEFORE);
     CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "second"), OK);
     c->members[2].disk_stuck = false;
     CU_ASSERT_EQUAL(admin_do(c, RAISE(NUMBERS(without, 1)))->member->level, LEVEL_LATEST);

@@ -64,7 +64,7 @@ static int watch(const struct bench_session *of, uint64_t id, uint64_t known_rev
 
 static void begin(uint32_t kind, uint64_t value)
 {
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     s = bench_session(b, 1);
     CU_ASSERT_EQUAL_FATAL(limit(1, kind, value), ERR_OK);
 }
@@ -168,7 +168,7 @@ static void test_meters__a_watch_that_is_closed_under_overload_counts_no_more(vo
 
 static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
 {
-    b = bench_new(1);
+    b = bench_new_at(LEVEL_FIRST);
     s = bench_session(b, 1);
     CU_ASSERT_EQUAL(limit(1, QUOTA_RATE, 1), ERR_UNSUPPORTED);
     bench_free(b);

@@ -15,7 +15,6 @@ enum {
 
 static struct cell *started(struct cell *c)
 {
-    c->config.level = LEVEL_LATEST;
     cell_start_all(c);
     (void)cell_leader(c);
     cell_run(c, CELL_SETTLE_MS);

@@ -19,7 +19,6 @@ static void begin(uint32_t turn_work, bool distrusts_clocks)
 {
     c = cell_new();
     c->config.members_count = MEMBERS;
-    c->config.level = LEVEL_LATEST;
     c->config.turn_work = turn_work;
     c->config.distrusts_clocks = distrusts_clocks;
     for (int i = 0; i < MEMBERS; i++)

@@ -258,7 +258,7 @@ static void test_timers__a_short_keep_that_is_applied_behind_a_later_end_ends_to
 {
     enum { KEEP_MS = 1000 };
 
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     struct bench_session first = holder(1, "/a", 0), second = holder(2, "/b", 0);
 
     keep(&first, "/a", KEEP_MS);
@@ -277,7 +277,7 @@ static void test_timers__rounding_to_milliseconds_does_not_end_a_kept_lock_early
 {
     enum { KEEP_MS = 1000, ALMOST_NS = 900 * 1000 };
 
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     struct bench_session first = holder(1, "/a", 0), second = holder(2, "/b", 0);
 
     b->now_ns += ALMOST_NS;
@@ -295,7 +295,7 @@ static void test_timers__a_kept_lock_whose_end_found_no_room_ends_soon_after(voi
 {
     enum { KEEP_MS = 200 };
 
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     struct bench_session s = holder(1, "/a", 0), flooder = bench_session(b, 2);
 
     keep(&s, "/a", KEEP_MS);
@@ -309,7 +309,7 @@ static void test_timers__a_kept_lock_whose_end_found_no_room_ends_soon_after(voi
 
 static void test_timers__the_leader_sleeps_again_after_the_last_kept_lock(void)
 {
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     struct bench_session s = holder(1, "/a", 0);
 
     keep(&s, "/a", SOON_MS);

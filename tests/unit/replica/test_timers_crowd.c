@@ -18,7 +18,7 @@ static char paths[CROWD][8];
 /* A turn has room for two commands, so that a small crowd takes many turns. */
 static void begin(void)
 {
-    b = bench_new_at(LEVEL_LATEST);
+    b = bench_new(1);
     b->replica->service.budget.turn = 2 * (uint64_t)WORK_CHANGE;
 }
 

@@ -89,7 +89,7 @@ static void restart_all(struct cell *c)
 
 static void test_witness__a_report_ends_the_session_at_once(void)
 {
-    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_BOUNDS);
+    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_LATEST);
     struct cell_session s = open_session(c, NONCE, true), wrong = s;
 
     wrong.secret[0] ^= 1;
@@ -111,7 +111,7 @@ static bool is_answered(struct cell *c, struct cell_session s)
 
 static void test_witness__the_lock_delay_applies(void)
 {
-    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_BOUNDS);
+    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_LATEST);
     struct cell_session holder = open_session(c, NONCE, true);
     struct cell_session waiter = open_session(c, OTHER_NONCE, false);
     Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
@@ -144,7 +144,7 @@ static void test_witness__the_lock_delay_applies(void)
 
 static void test_witness__it_outlasts_leaders_and_the_attaches_of_its_holder(void)
 {
-    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_BOUNDS);
+    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_LATEST);
     struct cell_session s = open_session(c, NONCE, true);
 
     restart_all(c);
@@ -159,7 +159,7 @@ static void test_witness__it_is_refused_once_another_process_has_attached(void)
     const uint8_t nonces[] = {0, OTHER_NONCE};
 
     for (size_t i = 0; i < sizeof nonces; i++) {
-        struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_BOUNDS);
+        struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_LATEST);
         struct cell_session s = open_session(c, NONCE, true);
 
         (void)open_session(c, OTHER_NONCE, true);
@@ -188,7 +188,7 @@ static void test_witness__it_needs_the_option_and_level_4(void)
 
 static void test_witness__only_the_user_that_opened_the_session_reports_its_death(void)
 {
-    struct cell *c = admin_cell_new(3, LEVEL_BOUNDS);
+    struct cell *c = admin_cell_new(3, LEVEL_LATEST);
 
     c->principal = "alice";
     struct cell_session s = open_session(c, NONCE, true);

@@ -240,7 +240,6 @@ static void test_zookeeper__many_watches_are_restored_and_freed_over_several_rou
     struct relayed *r;
 
     cell->config.members_count = 1;
-    cell->config.level = LEVEL_LATEST;
     cell->config.turn_work = TURN_WORK;
     cell_start(cell, 0);
     r = relayed_new_on(cell);

@@ -1,9 +1,9 @@
 /* entry.c - see entry.h. */
 #include "tests/unit/state/hashes/entry.h"
 
+#include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
-#include "coordd/state/byzantine/links.h"
 
 void replay_init(struct replay *r)
 {
