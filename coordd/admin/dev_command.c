@@ -79,6 +79,8 @@ struct words dev_front_words(const struct dev_cell *c, const struct dev_member *
     (void)snprintf(text, sizeof text, "%s/certs/dev", c->dir);
     if (c->tls)
         add_option(&w, "--tls-dir", text);
+    if (!m->front->needs_token) /* the relay, whose clients have no tokens */
+        add_option(&w, "--anonymous", "1");
     if (m->front->needs_token && c->all_addresses) {
         (void)snprintf(text, sizeof text, "%s/" DEV_TOKEN_FILE, c->dir);
         add_option(&w, "--token-file", text);
@@ -109,8 +111,10 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_option(&w, "--reserve-mib", "4"); /* small: the members share one disk */
     if (dev_cells_count(c) == 1)              /* the members share the machine's memory */
         add_option(&w, "--state-mib", c->state_mib);
-    if (c->tls)
-        add_option(&w, "--tls", "require");
+    if (c->tls || c->all_addresses)
+        add_option(&w, "--tls", c->tls ? "require" : "off");
+    if (c->tls && !c->kind->byzantine)
+        add_option(&w, "--first-admin", "dev");
     if (c->memory) /* a memory cell does not rely on the link in the member's directory */
         (void)snprintf(tls_dir, sizeof tls_dir, "%s/certs/member-%u", c->dir, m->id);
     else
