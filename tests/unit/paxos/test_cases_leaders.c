@@ -433,6 +433,7 @@ static void test_election__a_slow_reader_does_not_stand_beside_a_rival(void)
         struct cluster *c = cluster_new(5);
         int old = leader_of(c);
 
+        c->delay_ms = turn % 3;
         cluster_run(c, 100 + turn);
         cluster_crash(c, old);
         slow_reader = (old + 1 + turn % 4) % 5;
