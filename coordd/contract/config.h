@@ -128,7 +128,8 @@ struct replica_config {
     uint64_t state_bytes_max;
     uint32_t compare_ms;     /* the usual interval between state comparisons; 0: default */
     uint32_t state_encoding; /* 0: STATE_ENCODING */
-    uint32_t level;          /* the highest feature level that this program knows; 0: LEVEL_FIRST */
+    uint32_t level;          /* the highest feature level that this program knows */
+    uint32_t level_oldest;   /* the lowest at which it serves a Paxos cell; 0: LEVEL_OLDEST */
     bool level_hold;         /* start with the feature level on hold (level_after = never) */
     /* Unless held, the level rises this long after all members support a new one; 0: default. */
     uint64_t level_after_ms;

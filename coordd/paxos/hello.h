@@ -15,6 +15,10 @@
  *   HE4  from LEVEL_ACCESS on, an older program gets no Prepare or Accept at all. A program of
  *        level 2 would skip the list that it cannot decode, and apply later commands as unknown.
  *   HE5  a founder that loses its link does not lower the level at which a new cell opens.
+ *   HE6  a member that has started has stored at least its oldest level, or is storing it.
+ *   HE7  the leader of a cell below that level proposes its list as soon as HE2 allows. So the rise
+ *        needs only a majority.
+ *   HE8  no leader serves below that level.
  *
  * A Hello is little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer
  * (1), the list: length (4) and bytes, from level 3 on the Unix time in ms (8), and from release

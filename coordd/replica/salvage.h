@@ -8,7 +8,9 @@
  * all writes that earlier leaders acknowledged, and that leader's own writes follow the barrier
  * without a gap. The ballots of the rows prove nothing: a member that catches up stores old entries
  * in a new ballot. A barrier after `kept_slot` does not count, because a later leader may have
- * chosen older writes in its place. */
+ * chosen older writes in its place.
+ *
+ * Invariant: a new epoch begins at LEVEL_OLDEST or above. */
 #ifndef COORD_REPLICA_SALVAGE_H
 #define COORD_REPLICA_SALVAGE_H
 

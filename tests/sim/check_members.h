@@ -14,7 +14,7 @@ struct sim;
 
 /* The job is about to become durable. A disk promises nothing to a program below its level. */
 void check_members_write(struct server *n, const struct disk_job *job);
-/* Whether the program of `n` can decode this message. Release 0.1 drops one with a list. A later
+/* Whether the program of `n` can decode this message. A
  * program must never be sent a list above its level: it would apply the commands behind it. */
 bool check_members_readable(struct server *n, struct slice envelope);
 /* False while something is left to do; `why` then says what. */

@@ -53,6 +53,12 @@ static void check_barrier_is_applied(struct server *n, const struct replica *r)
                 "serves before it has applied its barrier (L3)");
 }
 
+static void check_level_is_served(struct server *n, const struct replica *r)
+{
+    require(n, !r->service.leading || replica_members(r)->level >= n->config.level_oldest,
+            "serves below its oldest level (HE8)");
+}
+
 static void check_term_begins(struct server *n, const struct replica *r,
                               const struct step_before *before)
 {
@@ -112,6 +118,7 @@ void check_step(struct server *n, const struct step_before *before)
     check_grant_is_stored(n, r->paxos);
     check_positions(n, r->paxos);
     check_barrier_is_applied(n, r);
+    check_level_is_served(n, r);
     check_term_begins(n, r, before);
     check_slots_are_batches(n, r, before);
     check_handed_over(n, &r->service, before);

@@ -74,6 +74,7 @@ void server_found(struct server *n)
     }
     if (w->age_days != 0)
         n->disk.durable.promised = age_first_ballot(n->sim);
+    c->level_oldest = w->old_programs != 0 || w->level_hold != 0 ? SERVER_OLD_LEVEL : LEVEL_OLDEST;
     if ((n->index + n->sim->seed) % w->members >= w->old_programs) {
         c->level = LEVEL_LATEST;
         c->level_hold = w->level_hold != 0;
@@ -94,6 +95,7 @@ void server_join(struct sim *s, uint32_t id, const struct cell_config *list)
     n->has_directory = true;
     n->config.incarnation = cell_find(list, id)->incarnation;
     n->config.level = LEVEL_LATEST;
+    n->config.level_oldest = s->swarm.old_programs != 0 ? SERVER_OLD_LEVEL : LEVEL_OLDEST;
     s->journal.counts[COUNT_JOINS]++;
     server_start(n);
 }

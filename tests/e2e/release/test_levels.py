@@ -1,91 +1,108 @@
 #!/usr/bin/env python3
-"""Feature levels, in a cell that the last release has held at level 1."""
+"""A cell below the oldest feature level rises at its first start, whatever faults meet it.
 
+The directories are those of a cell that 0.12.0 has held at level 1. They name their ports, so the test has its own network."""
+
+import json
+import os
+import pathlib
+import shutil
+import sys
 import unittest
+from unittest import mock
 
-from support import cell, release
+from support import cell, release, small_disk
 
-AT_ONCE = ("--level-after", "1ms")
+OLDEST_LEVEL = 6
+PORTS = release.STORED_PORTS[1]
+OPTIONS = "--level-after", "never", "--wal-mib", "1", "--reserve-mib", "0", "--lease-ms", "350"
+ISOLATED = ["unshare", "-rnm", "sh", "-c", 'PATH=$PATH:/usr/sbin; ip link set lo up && exec "$@"', "-"]
 
 
-class Levels(unittest.TestCase):
-    OLD = release.LAST
+@unittest.skipUnless("--isolated" in sys.argv, "needs network and mount namespaces")
+class Rise(unittest.TestCase):
+    def setUp(self):
+        self.stored = release.unpack(self, release.V0_12) / "format-1"
+        self.before = json.loads((self.stored / "told.json").read_bytes())
+        self.cell = cell.Cell(len(PORTS), port=PORTS.start, options=OPTIONS)
+        self.addCleanup(self.cell.close)
 
-    def found(self, members):
-        self.OLD.build()
-        self.cell = self.enterContext(cell.Cell(members, program=self.OLD.coordd, options=("--level-after", "never")))
-        self.cell.program = cell.COORDD
-        return self.cell.servers
+    def put_in_place(self):
+        for server in self.cell.servers:
+            shutil.copytree(self.stored / str(server.id), server.directory, dirs_exist_ok=True)
 
-    def restart(self, server, *options, program=cell.COORDD):
-        self.assertEqual(server.stop(), 0)
-        server.start(*options, program=program)
+    def assert_risen_whole(self):
         self.cell.wait_ready()
-
-    def lead(self, server):
-        cell.until(lambda: self.cell.leader() is server or self.cell.ctl(
-            "step-down", "--to", str(server.id)).returncode == 0, 30, f"{server.id} leads")
-
-    def shows(self, **fields):
-        return fields.items() <= self.cell.json("status").items()
-
-    def wait_for(self, **fields):
-        cell.until(lambda: self.shows(**fields), 20, f"status shows {fields}")
-
-    def test_upgrade_downgrade_and_raise_while_the_cell_is_written_to(self):
-        first, second, third = self.found(3)
-        with cell.Writer(self.cell, "/w") as writer:
-            self.restart(first, *AT_ONCE)
-            self.restart(second)
-            for leader in (third, first):
-                self.lead(leader)
-                self.wait_for(level=1, level_hold=True)
-            self.restart(first, program=self.OLD.coordd)
-            self.restart(third)
-            self.lead(second)
-            self.cell.ok("level", "raise")
-            self.wait_for(level=cell.LEVEL)
-            self.cell.replace(third)
-            writer.line(len(writer.lines()) + 10, 30)
-            writer.end()
-            self.assertEqual(self.cell.missing("/w", writer.acknowledged()), set())
-        self.cell.wait_agree()
-        for server in (first, second, third):
-            self.assertNotRegex(server.said(), "quarantine|link-refused|link-rejected")
-
-    def test_a_mixed_cell_fails_over_from_either_program(self):
-        first, second, third = self.found(3)
-        self.restart(first)
-        self.restart(second)
-        with self.cell.begin("lock", "/held") as holder, cell.Writer(self.cell, "/w") as writer:
-            sequencer = holder.line()
-            for leader, program in ((first, cell.COORDD), (third, self.OLD.coordd)):
-                self.lead(leader)
-                leader.kill()
-                self.cell.ok("put", "/after", str(leader.id))
-                self.assertEqual(self.cell.ok("get", "/after").strip(), str(leader.id))
-                leader.start(program=program)
-                self.cell.wait_ready()
-            writer.end()
-            self.assertEqual(self.cell.missing("/w", writer.acknowledged()), set())
-            self.cell.ok("check", sequencer)
+        status = self.cell.json("status")
+        self.assertEqual((status["level"], status["level_hold"]), (OLDEST_LEVEL, True))
+        for path, content in self.before["contents"].items():
+            self.assertEqual(self.cell.ok("get", path, "-o", "raw"), content, path)
+        for lock in self.before["locks"]["locks"]:
+            if lock["sequencer"]:
+                self.assertEqual(self.cell.ok("check", lock["sequencer"]), "held\n")
+        self.cell.ok("lock", "--transient", "/order", "--", "true")
         self.cell.wait_agree()
 
-    def test_a_hold_is_taken_under_an_old_leader_and_survives_restarts(self):
-        first, second, third = self.found(3)
-        self.restart(first, *AT_ONCE)
-        self.lead(third)
-        self.cell.ok("level", "hold")
-        for server in (second, third, first):
-            self.restart(server, *AT_ONCE)
-        self.cell.kill_all()
-        self.cell.options = AT_ONCE
+    def test_a_majority_is_enough_and_the_dead_member_follows_later(self):
+        self.put_in_place()
+        for server in self.cell.servers[:2]:
+            server.start(*OPTIONS)
+        self.assert_risen_whole()
         self.cell.start()
-        self.wait_for(level_hold=True, level_held_back_by=[])
-        cell.stays(lambda: self.shows(level=1), 1, "the level is held")
-        self.cell.ok("level", "raise")
-        self.wait_for(level=cell.LEVEL, level_hold=False)
+        self.assert_risen_whole()
+        cell.until(lambda: self.cell.listed()[3]["stored_level"] == OLDEST_LEVEL, 20, "the third has stored the level")
+
+    def cut_power_at(self, number):
+        """Member 1, which the majority needs, dies in that write or sync, and the power fails for both.
+        Returns False if the cell has served before."""
+        first, second, _ = self.cell.servers
+        with mock.patch.dict(os.environ, COORD_POWERCUT_AT=str(number)):
+            first.start(*OPTIONS, program=cell.POWERCUT)
+        second.start(*OPTIONS, program=cell.POWERCUT)
+        with self.cell.begin("--deadline", "60s", "get", "/app/config") as reader:
+            cell.until(lambda: not first.is_running() or reader.lines(), 60, "it has died, or the cell serves")
+            has_died = not first.is_running()
+        for server in first, second:
+            server.kill()
+        cell.run([cell.POWERCUT_APPLY, "--seed", str(number), first.directory, second.directory], check=True)
+        return has_died
+
+    def test_a_power_cut_in_any_write_loses_nothing(self):
+        step = cell.sized(29, 1)
+        number, is_rising = 1 + cell.SEED % step, True
+        while is_rising:
+            self.put_in_place()
+            is_rising = self.cut_power_at(number)
+            for server in self.cell.servers[:2]:
+                server.start(*OPTIONS)
+            self.assert_risen_whole()
+            for server in self.cell.servers:
+                server.kill()
+                shutil.rmtree(server.directory)
+            number += step
+        print("the last cut was at operation", number - step)
+        self.assertGreater(number, 20)
+
+    def test_full_disks_only_delay_it(self):
+        for server in self.cell.servers:
+            os.mkdir(server.directory)
+            small_disk.mount(server.directory, 16)
+            self.addCleanup(small_disk.unmount, server.directory)
+        self.put_in_place()
+        for server in self.cell.servers:
+            small_disk.fill_up(server)
+            server.start(*OPTIONS)
+        for server in self.cell.servers:
+            cell.until(lambda s=server: "role=follower" in s.said() and "no space on disk" in s.said(), 30, "it waits")
+        self.assertEqual(self.cell.ctl("--deadline", "1s", "get", "/app/config").returncode, 69)
+        for server in self.cell.servers:
+            pathlib.Path(server.directory, "foreign").unlink()
+        self.assert_risen_whole()
 
 
 if __name__ == "__main__":
+    if sys.argv[1:2] == ["--isolated"]:
+        del sys.argv[1]
+    elif cell.run([*ISOLATED, "true"]).returncode == 0:
+        os.execvp(ISOLATED[0], [*ISOLATED, sys.executable, __file__, "--isolated", *sys.argv[1:]])
     cell.main()

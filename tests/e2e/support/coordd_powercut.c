@@ -3,7 +3,7 @@
  * As coordd in everything, but SQLite works through powercut_vfs.h. Afterwards
  * powercut-apply takes away what was not synced. With
  * COORD_POWERCUT_SYNCHRONOUS_OFF in the environment it does not sync at all: to
- * show that the test would notice. */
+ * show that the test would notice. With COORD_POWERCUT_AT=N it dies in its Nth write or sync. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,9 @@ int main(int argc, char **argv)
         fputs("coordd-powercut: SQLite does not take the VFS\n", stderr);
         return EXIT_FAILURE;
     }
+    const char *at = getenv("COORD_POWERCUT_AT");
+    if (at != NULL)
+        powercut_vfs_kill_at(vfs, strtoull(at, NULL, 10));
     const struct store_options storage = {
         .vfs = vfs,
         .synchronous_off = getenv("COORD_POWERCUT_SYNCHRONOUS_OFF") != NULL,

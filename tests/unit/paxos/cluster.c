@@ -38,12 +38,12 @@ static void write_down(struct machine *m, struct paxos_persist *p)
     }
 }
 
-static void sync_disk(struct cluster *c, int i)
+void cluster_sync(struct cluster *c, int i)
 {
     struct machine *m = &c->machines[i];
     struct paxos_event e = {.kind = PAXOS_EVENT_PERSISTED};
 
-    if (m->disk_stuck || m->waiting_count == 0 || m->paxos == NULL)
+    if (m->waiting_count == 0 || m->paxos == NULL)
         return;
     if (m->disk_full) {
         e.kind = PAXOS_EVENT_FULL;
@@ -187,6 +187,7 @@ void cluster_start(struct cluster *c, int i)
     struct machine *m = &c->machines[i];
     struct paxos_config config = {.members_count = (uint32_t)c->founders,
                                   .level = m->level,
+                                  .level_oldest = m->level_oldest,
                                   .floor = m->floor,
                                   .self = (uint32_t)i + 1,
                                   .incarnation = m->incarnation,
@@ -315,7 +316,7 @@ struct cluster *cluster_new_with(int count, uint32_t level,
     c->now_ns = NS_PER_S;
     for (int i = 0; i < count; i++) {
         c->machines[i].incarnation = (uint64_t)i + 1;
-        c->machines[i].level = level;
+        c->machines[i].level = c->machines[i].level_oldest = level;
     }
     for (int i = 0; i < count; i++)
         cluster_start(c, i);
@@ -448,7 +449,8 @@ void cluster_run(struct cluster *c, int ms)
 
             if (c->machines[i].paused)
                 continue;
-            sync_disk(c, i);
+            if (!c->machines[i].disk_stuck)
+                cluster_sync(c, i);
             if (c->machines[i].paxos != NULL && paxos_wake_at(c->machines[i].paxos) <= c->now_ns)
                 cluster_step(c, i, &e);
             propose_trial(c, i);

@@ -30,6 +30,7 @@ struct machine {
     uint64_t incarnation;
     uint64_t state_bytes_max; /* that it has memory for, from its next start on */
     uint32_t level;           /* of its program, from its next start on */
+    uint32_t level_oldest;    /* likewise */
     bool aligns_heartbeats;   /* likewise */
     /* the disk */
     uint64_t promised;
@@ -72,6 +73,7 @@ struct cluster {
 };
 
 struct cluster *cluster_new(int count);
+/* The machines serve from this level on, also after an upgrade. */
 struct cluster *cluster_new_at(int count, uint32_t level);
 struct cluster *cluster_new_with(int count, uint32_t level,
                                  void (*configure)(struct paxos_config *));
@@ -90,6 +92,8 @@ void cluster_isolate(struct cluster *c, int i);
 void cluster_heal(struct cluster *c);
 void cluster_full(struct cluster *c, int i, bool full);
 void cluster_disk(struct cluster *c, int i, bool stuck);
+/* Makes durable what the machine has handed out so far, also on a stuck disk. */
+void cluster_sync(struct cluster *c, int i);
 /* Delivers and lets time pass in steps of 1 ms. */
 void cluster_run(struct cluster *c, int ms);
 /* The index of the one that leads, holds its lease and is open; -1: none within `ms`. */

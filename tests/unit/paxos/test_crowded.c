@@ -4,6 +4,7 @@
 
 #include "coordd/paxos/core.h"
 #include "tests/support/runner.h"
+#include "tests/unit/paxos/greeting.h"
 
 enum { FLOOR = 15, BOUND = 8, LEADER = 2 };
 
@@ -59,7 +60,6 @@ static void begin(struct fixture *f)
     struct paxos_config config = {.ids = {1, 2, 3},
                                   .members_count = 3,
                                   .self = 1,
-                                  .level = LEVEL_LATEST,
                                   .incarnation = 9,
                                   .promised = ballot_make(1, LEADER),
                                   .floor = FLOOR,
@@ -71,6 +71,8 @@ static void begin(struct fixture *f)
     paxos_effects_init(&f->out);
     CU_ASSERT_EQUAL_FATAL(paxos_new(&config, &f->paxos, &why), ERR_OK);
     paxos_loaded(f->paxos, 0);
+    greeting_feed(f->paxos, LEADER, 8, &f->out);
+    note_effects(f);
 }
 
 static void end(struct fixture *f)

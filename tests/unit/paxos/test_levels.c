@@ -44,15 +44,19 @@ static int begin_mixed(uint32_t old_level)
     return leader;
 }
 
+static void serve_both_levels(struct paxos_config *config)
+{
+    config->level_oldest = LEVEL_BEFORE;
+}
+
 static void test_levels__a_cell_opens_at_the_level_that_all_founders_know(void)
 {
-    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_LATEST; level++) {
-        c = cluster_new_at(3, LEVEL_LATEST);
+    for (uint32_t level = LEVEL_BEFORE; level <= LEVEL_LATEST; level++) {
+        c = cluster_new_with(3, LEVEL_LATEST, serve_both_levels);
         restart(2, level);
         int leader = cluster_leader(c, 2000);
         CU_ASSERT_TRUE_FATAL(leader >= 0);
         CU_ASSERT_EQUAL(paxos_members(core(leader))->level, level);
-        CU_ASSERT_EQUAL(c->machines[0].record == NULL, level == LEVEL_FIRST);
         cluster_free(c);
     }
 }
@@ -69,7 +73,7 @@ static void test_levels__a_founder_that_loses_its_link_does_not_lower_the_level(
     for (int is_back = 0; is_back <= 1; is_back++) {
         int leader = -1;
 
-        c = cluster_new_at(5, LEVEL_LATEST);
+        c = cluster_new_with(5, LEVEL_LATEST, serve_both_levels);
         for (int ms = 0; ms < 2000 && leader < 0; ms++) {
             cluster_run(c, 1);
             for (int i = 0; i < 5; i++)
@@ -96,12 +100,11 @@ static void test_levels__a_founder_that_loses_its_link_does_not_lower_the_level(
 
 static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
 {
-    int leader = begin_mixed(LEVEL_FIRST);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
-    CU_ASSERT_FALSE(paxos_can_change(core(leader)));
     cluster_disk(c, 1 - leader, true);
     order(leader, PAXOS_EVENT_RAISE);
-    CU_ASSERT_FALSE(paxos_can_change(core(leader)));
+    CU_ASSERT_FALSE(paxos_level_due(core(leader)));
     cluster_disk(c, 1 - leader, false);
     cluster_run(c, 10);
     cluster_propose_list(c, leader, paxos_members(core(leader)));
@@ -112,14 +115,14 @@ static void test_levels__no_list_before_a_quorum_has_stored_the_level(void)
 
 static void test_levels__an_old_program_has_no_vote_until_it_is_upgraded(void)
 {
-    int leader = begin_mixed(LEVEL_FIRST);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     order(leader, PAXOS_EVENT_RAISE);
     cluster_crash(c, leader);
     CU_ASSERT_EQUAL(cluster_leader(c, 3000), -1);
     restart(2, LEVEL_LATEST);
     CU_ASSERT_TRUE(cluster_leader(c, 3000) >= 0);
-    CU_ASSERT_PTR_NOT_NULL(c->machines[2].record);
+    CU_ASSERT_EQUAL(paxos_level_stored(core(2)), LEVEL_LATEST);
     cluster_free(c);
 }
 
@@ -130,7 +133,7 @@ static bool has_reported_an_old_peer(int i)
 
 static void test_levels__only_an_old_program_is_reported_as_old(void)
 {
-    int leader = begin_mixed(LEVEL_FIRST);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     order(leader, PAXOS_EVENT_RAISE);
     cluster_run(c, 5000);
@@ -148,7 +151,7 @@ static void test_levels__only_an_old_program_is_reported_as_old(void)
 
 static int raise_without_the_old(void)
 {
-    int leader = begin_mixed(LEVEL_FIRST);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     order(leader, PAXOS_EVENT_RAISE);
     cluster_run(c, 200);
@@ -175,19 +178,18 @@ static int give_role(int leader, int i, enum member_role role)
 static bool never_asks_the_old(struct cluster *cluster, struct letter *l)
 {
     if (l->message.kind == MESSAGE_PREPARE || l->message.kind == MESSAGE_ACCEPT)
-        CU_ASSERT_FATAL(cluster->machines[l->to].level > LEVEL_FIRST ||
+        CU_ASSERT_FATAL(cluster->machines[l->to].level > LEVEL_BEFORE ||
                         ballot_configuration(l->message.ballot) == 0);
     return false;
 }
 
-/* Release 0.1 would promise it, unlike the cores that stand in for it here. */
 static void test_levels__an_old_program_is_sent_no_ballot_of_a_later_configuration(void)
 {
     int leader = raise_without_the_old();
 
     c->intercept = never_asks_the_old;
     leader = give_role(leader, cluster_join(c, leader), MEMBER_VOTER);
-    restart(2, LEVEL_FIRST);
+    restart(2, LEVEL_BEFORE);
     CU_ASSERT_TRUE(cluster_propose(c, leader, "x"));
     cluster_run(c, 1000);
     restart(2, LEVEL_LATEST);
@@ -213,13 +215,13 @@ static void test_levels__a_removed_founder_without_a_state_halts(void)
 
 static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
 {
-    int leader = begin_mixed(LEVEL_FIRST);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     order(1 - leader, PAXOS_EVENT_HOLD);
     cluster_crash(c, 1 - leader);
     restart(leader, LEVEL_LATEST);
     CU_ASSERT_TRUE(paxos_level_on_hold(core(leader)));
-    CU_ASSERT_PTR_NULL(c->machines[leader].record);
+    CU_ASSERT_EQUAL(paxos_level_stored(core(leader)), LEVEL_BEFORE);
     order(leader, PAXOS_EVENT_RAISE);
     CU_ASSERT_FALSE(paxos_level_on_hold(core(leader)));
     cluster_free(c);
@@ -259,7 +261,7 @@ static bool count_accepts_for_old(struct cluster *cluster, struct letter *l)
 /* The next entry may be one that the old program cannot read. */
 static void test_levels__an_old_program_is_sent_no_accept_once_the_level_is_stored(void)
 {
-    int leader = begin_mixed(LEVEL_ACCESS);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     order(leader, PAXOS_EVENT_RAISE);
     CU_ASSERT_EQUAL(ballot_configuration(c->machines[leader].promised), 0);
@@ -274,7 +276,7 @@ static void test_levels__an_old_program_is_sent_no_accept_once_the_level_is_stor
 /* A majority that stored the previous level does not count for the next one. */
 static void test_levels__a_list_keeps_its_level_until_a_quorum_has_stored_the_next(void)
 {
-    int leader = begin_mixed(LEVEL_ACCESS);
+    int leader = begin_mixed(LEVEL_BEFORE);
 
     cluster_disk(c, 1 - leader, true);
     order(leader, PAXOS_EVENT_RAISE);
@@ -282,7 +284,7 @@ static void test_levels__a_list_keeps_its_level_until_a_quorum_has_stored_the_ne
     cluster_disk(c, 1 - leader, false);
     cluster_run(c, 10);
     CU_ASSERT_TRUE(paxos_level_due(core(leader)));
-    CU_ASSERT_EQUAL(paxos_members(core(leader))->level, LEVEL_ACCESS);
+    CU_ASSERT_EQUAL(paxos_members(core(leader))->level, LEVEL_BEFORE);
     cluster_free(c);
 }
 

@@ -2,6 +2,7 @@
  * survive, replicas that were away. */
 #include "tests/support/runner.h"
 #include "tests/unit/paxos/cluster.h"
+#include "tests/unit/paxos/greeting.h"
 
 #include <CUnit/CUnit.h>
 #include <string.h>
@@ -446,6 +447,7 @@ static void test_paxos__rows_below_a_checkpoint_are_given_to_nobody(void)
     CU_ASSERT_FATAL(out.persists_count > 0);
     CU_ASSERT_EQUAL(out.persists[0].kind, PAXOS_PERSIST_FLOOR);
     CU_ASSERT_EQUAL(out.persists[0].floor, 3);
+    greeting_feed(p, 2, 8, &out);
     paxos_effects_clear(&out);
     paxos_step(p, &asks, &out);
     CU_ASSERT_EQUAL(out.reads_count, 0);
@@ -487,6 +489,8 @@ static void test_paxos__who_lost_its_state_promises_only_to_those_who_need_nothi
     paxos_effects_init(&out);
     CU_ASSERT_EQUAL_FATAL(paxos_new(&config, &p, &why), ERR_OK);
     paxos_loaded(p, 0);
+    greeting_feed(p, 2, 8, &out);
+    paxos_effects_clear(&out);
     paxos_step(p, &asks, &out);
     CU_ASSERT_EQUAL(out.sends_count, 0);
     CU_ASSERT_EQUAL(paxos_promised(p), ballot_make(1, 2));

@@ -197,8 +197,8 @@ test_walls__a_wall_clock_that_steps_back_widens_the_range_and_an_absurd_one_does
     for (int i = 0; i < 3; i += 2) {
         solo_link(i, false);
         solo_link_silently(i, true); /* the peer itself will greet */
+        cluster_run(solo.cluster, 10);
     }
-    cluster_run(solo.cluster, 10);
     CU_ASSERT_TRUE(paxos_walls(solo_core(), solo.cluster->now_ns, wall_ms).slowest_ms >
                    wall_ms - back_ms / 2);
     report_wall(wall_ms - back_ms);

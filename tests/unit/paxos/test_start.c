@@ -82,13 +82,13 @@ static void test_start__quorums_must_intersect_and_be_reachable(void)
 
 static void test_start__a_damaged_record_or_one_of_a_later_level_is_refused(void)
 {
-    struct blob *record = member_record_encode(&(struct member_record){.level = LEVEL_ACCESS});
+    struct blob *record = member_record_encode(&(struct member_record){.level = LEVEL_LATEST});
     struct paxos_config c = three();
 
     c.record = blob_slice(record);
-    c.level = LEVEL_MEMBERS;
+    c.level = c.level_oldest = LEVEL_LATEST - 1;
     CU_ASSERT_FALSE(starts(c));
-    c.level = LEVEL_ACCESS;
+    c.level = LEVEL_LATEST;
     CU_ASSERT_TRUE(starts(c));
     c.record.length--;
     CU_ASSERT_FALSE(starts(c));

@@ -15,7 +15,7 @@ struct cell *admin_cell_new(uint32_t founders, uint32_t level)
     struct cell *c = cell_new();
 
     c->config.members_count = founders;
-    c->config.level = level;
+    c->config.level = c->config.level_oldest = level;
     for (int i = 0; i < CELL_MEMBERS; i++)
         (void)snprintf(c->config.members[i].address, REPLICA_ADDRESS_BYTES_MAX, "h%d:1", i + 1);
     for (int i = 0; i < (int)founders; i++)

@@ -94,7 +94,7 @@ static void start(struct bench *b)
     memset(config.cell, 0xce, sizeof config.cell);
     config.members_count = b->members_count;
     config.lease_ms = b->lease_ms;
-    config.level = b->level;
+    config.level = config.level_oldest = b->level;
     config.state_bytes_max = b->state_bytes_max;
     config.distrusts_clocks = b->distrusts_clocks;
     config.turn_work = b->turn_work;

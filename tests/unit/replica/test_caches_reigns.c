@@ -189,7 +189,7 @@ static void test_caches__the_level_does_not_rise_under_copies_from_an_older_lead
 {
     struct cell *c = cell_new();
 
-    c->config.level = LEVEL_BOUNDS;
+    c->config.level = c->config.level_oldest = LEVEL_LATEST - 1;
     c->config.level_after_ms = 1;
     cell_start_all(c);
     int leader = cell_leader(c);
@@ -203,7 +203,7 @@ static void test_caches__the_level_does_not_rise_under_copies_from_an_older_lead
     }
     const struct paxos *p = replica_paxos(c->members[cell_leader(c)].replica);
     cell_run(c, CACHE_LEASE_MS / 2);
-    CU_ASSERT_EQUAL(paxos_level_stored(p), LEVEL_BOUNDS);
+    CU_ASSERT_EQUAL(paxos_level_stored(p), LEVEL_LATEST - 1);
     cell_run(c, CACHE_LEASE_MS);
     CU_ASSERT_EQUAL(paxos_level_stored(p), LEVEL_LATEST);
     cell_free(c);

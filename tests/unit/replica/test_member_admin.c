@@ -316,6 +316,30 @@ static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
     cell_free(c);
 }
 
+static void test_admin__an_old_cell_serves_only_once_it_has_risen(void)
+{
+    struct cell *c = led_by_the_first(LEVEL_BEFORE);
+    struct replica_view view;
+
+    for (int i = 0; i < 3; i++)
+        cell_crash(c, i);
+    c->config.level = LEVEL_LATEST;
+    c->config.level_oldest = LEVEL_OLDEST;
+    c->config.level_hold = true;
+    cell_start(c, 0);
+    cell_start(c, 1);
+    for (int ms = 0; ms < 2000; ms++) {
+        cell_run(c, 1);
+        for (int i = 0; i < 2; i++) {
+            replica_view(c->members[i].replica, c->now_ns, &view);
+            CU_ASSERT_FATAL(!view.serving ||
+                            replica_members(c->members[i].replica)->level == LEVEL_OLDEST);
+        }
+    }
+    CU_ASSERT_STRING_EQUAL(cell_get(c, cell_leader(c), "/a", 100), "first");
+    cell_free(c);
+}
+
 static void test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise(void)
 {
     struct cell *c = led_by_the_first(LEVEL_BEFORE);
@@ -384,6 +408,7 @@ int main(int argc, char **argv)
         TEST(test_admin__a_list_takes_its_turn_between_queued_writes),
         TEST(test_admin__waiting_requests_are_bounded_and_end_with_the_leadership),
         TEST(test_admin__leadership_follows_priority_at_most_once_a_minute),
+        TEST(test_admin__an_old_cell_serves_only_once_it_has_risen),
         TEST(test_admin__the_level_rises_some_time_after_the_last_upgrade),
         TEST(test_admin__a_follower_takes_a_hold_that_lasts_until_the_raise),
         TEST(test_admin__a_raise_keeps_a_vote_that_the_cell_needs_to_write),

@@ -168,7 +168,7 @@ static void test_meters__a_watch_that_is_closed_under_overload_counts_no_more(vo
 
 static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
 {
-    b = bench_new_at(LEVEL_FIRST);
+    b = bench_new_at(LEVEL_MEMBERS);
     s = bench_session(b, 1);
     CU_ASSERT_EQUAL(limit(1, QUOTA_RATE, 1), ERR_UNSUPPORTED);
     bench_free(b);

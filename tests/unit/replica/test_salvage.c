@@ -106,6 +106,18 @@ static void test_salvage__entries_of_a_deposed_leader_are_discarded(void)
     salvage_release(&s);
 }
 
+static void test_salvage__a_new_epoch_of_old_data_has_the_oldest_level(void)
+{
+    struct log l = {0};
+    struct salvage s;
+    struct cell_config list;
+    barrier(&l, 10, 10);
+    replay(&l, &s);
+    CU_ASSERT_FATAL(salvage_list(&s, 2, 1, "host:1", &list));
+    CU_ASSERT_EQUAL(list.level, LEVEL_OLDEST);
+    salvage_release(&s);
+}
+
 static void test_salvage__a_barrier_that_was_proposed_again_discards_nothing(void)
 {
     struct log l = {0};
@@ -291,6 +303,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_salvage__entries_of_a_deposed_leader_are_discarded),
+        TEST(test_salvage__a_new_epoch_of_old_data_has_the_oldest_level),
         TEST(test_salvage__a_barrier_that_was_proposed_again_discards_nothing),
         TEST(test_salvage__a_chosen_entry_counts_whatever_its_ballot),
         TEST(test_salvage__only_a_valid_change_of_voters_ends_a_configuration),
