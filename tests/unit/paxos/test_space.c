@@ -182,7 +182,10 @@ static void test_space__the_least_memory_bounds_the_state(void)
     leader = leader_of(c);
     cluster_run(c, 500);
     CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader].paxos), 200);
-    paxos_set_state_bytes_max(c->machines[2].paxos, 250);
+    c->machines[2].state_bytes_max = 250;
+    cluster_crash(c, 2);
+    cluster_start(c, 2);
+    leader = leader_of(c);
     cluster_run(c, 500);
     CU_ASSERT_EQUAL(paxos_state_bytes_max(c->machines[leader].paxos), 250);
     if (leader != 2) {
