@@ -197,6 +197,33 @@ COORD_API void coord_keeper_return(coord_session *session);
  * A later coord_keeper_close waits at most 0.4 s and three round trips for the cell. */
 COORD_API void coord_keeper_stop(coord_keeper *keeper);
 
+/* Closes the current session like coord_session_close, and frees the keeper unless @deadline_ms
+ * is invalid. No callback runs afterwards.
+ *
+ * It first stops the users of coord_lead, coord_keeper_lock and coord_keeper_borrow, and waits for
+ * their locks and sessions. If one is still in use at the deadline, it returns COORD_ERR_LOCK_HELD.
+ * The session then lives on, with its calls and watches, until the last one is given back. */
+COORD_API coord_error coord_keeper_close(coord_keeper *keeper, int64_t deadline_ms);
+
+/* Receives each session of a keeper. Start the calls for the program's ephemeral nodes, watches
+ * and locks here, and free the handles of the previous session. Must not block. */
+typedef void coord_start_callback(void *context, coord_session *session);
+/* Keeps a session open. Returns at once, opens a session in the background, and opens another
+ * after each expiry, retrying without a limit. @start runs for each, once the cell has removed the
+ * previous session with its ephemeral nodes and locks.
+ *
+ * The keeper owns the sessions; do not close them. Each is valid until @start has returned for the
+ * next one, or until the keeper is closed. Other threads use coord_keeper_borrow.
+ * @options  as for coord_session_open, with its callbacks; deadline_ms limits each attempt. */
+COORD_API COORD_MUST_USE coord_error coord_keeper_open(coord_client *client,
+                                                       const coord_session_options *options,
+                                                       coord_start_callback *start, void *context,
+                                                       coord_keeper **ret_keeper);
+/* COORD_OK from each @start until that session expires. Otherwise why the keeper has no session,
+ * with coord_error_detail(): the result of its last attempt, such as a refused certificate. For
+ * logs and health checks. Does not block. */
+COORD_API coord_error coord_keeper_error(coord_keeper *keeper);
+
 /* Hears of a failure that a keeper retries. @detail is valid during the call. It must not block. */
 typedef void coord_retry_callback(void *context, coord_error error, const char *detail);
 
