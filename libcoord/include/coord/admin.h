@@ -26,7 +26,7 @@ typedef enum coord_member_pending {
 } coord_member_pending;
 /* The machine of a member. The figures of the disk are those of the previous status request. */
 typedef struct coord_vitals {
-    bool known;     /* false up to release 0.2.0 */
+    bool known;     /* false if the member has not told them */
     bool disk_full; /* it runs on its reserve */
     /* Its Unix time minus the caller's when it was asked. This includes the time of the request. */
     int64_t clock_offset_ms;
@@ -59,26 +59,21 @@ typedef struct coord_member_info {
         certificate_days; /* whole days until it or one of its CAs ends; negative: it has expired */
     bool has_certificate; /* its setting `tls` is not off */
     /* Of its certificate revocation lists: their entries, and a hash that is equal on members with
-     * equal lists. The hash is "" without TLS, and up to release 0.2.0. */
+     * equal lists. The hash is "" without TLS. */
     uint64_t revoked_count;
     char revocations_hash[17];
     uint32_t seat; /* the number of its machine, which its certificate names; by default its id */
     coord_vitals vitals; /* only from coord_status_get */
     bool lied;           /* in a Byzantine cell: three members hold a proof that it has lied */
-    /* Since 0.4. */
     bool certificate_ends_soon; /* in the last quarter of its life, and within 30 days */
     const char *unfit; /* constant: why it answers but does not count towards the quorum, or NULL */
     uint32_t unlinked[16];     /* the voters to which it has no link; the rest is 0 */
     uint32_t lease_ms;         /* its setting, or 0 */
     uint64_t leader_silent_ms; /* since it heard the leader that it follows */
     uint64_t round_trip_us;    /* of the leader's recent messages to it, or 0 */
-    /* Since 0.5. */
-    int64_t clock_skew_ppm; /* how much faster its raw clock runs than its corrected one */
-    /* Since 0.6. */
-    uint64_t quorum_trip_us; /* the network's round trip to its nearest majority, or 0 */
-    /* Since 0.7. */
+    int64_t clock_skew_ppm;    /* how much faster its raw clock runs than its corrected one */
+    uint64_t quorum_trip_us;   /* the network's round trip to its nearest majority, or 0 */
     uint64_t cpu_wait_us; /* how long it waits for a processor, or 0; only from coord_status_get */
-    /* Since 0.11. */
     bool enforces_admitted; /* in a Byzantine cell: it admits only the users of its admitted.txt */
     /* Its setting `tls`: off, allow or require; "" if it has none or does not tell. */
     char tls_setting[8];
@@ -91,7 +86,7 @@ typedef struct coord_member_list {
     uint32_t configuration; /* rises with each change of voters */
     uint32_t level;         /* the cell's feature level */
     bool level_hold;
-    bool from_leader;       /* never with a leader of 0.1.0 */
+    bool from_leader;
     uint64_t level_rise_ms; /* time until the level rises by itself; 0: no rise is due */
     uint64_t auto_after_ms; /* see COORD_MEMBER_AUTO */
     uint64_t state_bytes;   /* the size of the state, which a new member must fetch */
@@ -119,7 +114,7 @@ typedef struct coord_member {
     char *unreached;   /* why it did not answer; "" if it did, or was not asked */
     bool crowded;      /* unapplied-log limit reached: accepts no entries until a snapshot */
 } coord_member;
-/* What empty seats have founded their cell from. Since 0.6. */
+/* What empty seats have founded their cell from. */
 typedef struct coord_founding {
     uint32_t seat;           /* of the founder */
     bool has_access_lists;   /* in the backup */
@@ -128,8 +123,7 @@ typedef struct coord_founding {
     uint64_t backup_bytes, nodes_count;
     char *warning; /* a backup with much more data was passed over; or "" */
 } coord_founding;
-/* The certificate with which a client has connected. The client may have got a newer one since.
- * Since 0.8. */
+/* The certificate with which a client has connected. The client may have got a newer one since. */
 typedef struct coord_connected_certificate {
     char *principal;
     int32_t days;   /* whole days until it ends; negative: it has expired */
@@ -164,13 +158,13 @@ typedef struct coord_status {
     uint32_t *warning_members; /* for each warning: the member that it is about, or 0 */
     const char *
         *warning_remedies; /* for each: its last part, behind "; ", or NULL if it has none */
-    /* Since 0.6. NULL unless the process that founded this epoch has answered. */
+    /* NULL unless the process that founded this epoch has answered. */
     coord_founding *founding;
-    /* Since 0.8. Of the clients that have a session, the one whose certificate ends first. Those
+    /* Of the clients that have a session, the one whose certificate ends first. Those
      * that are valid for less than 14 days are skipped. NULL if there is none, or if the caller
      * may not list that client's sessions. */
     coord_connected_certificate *client_certificate;
-    /* Since 0.9. One entry for each such principal whose certificate ends soon, the earliest first.
+    /* One entry for each such principal whose certificate ends soon, the earliest first.
      * A server names up to 64. */
     coord_connected_certificate *expiring_clients;
     size_t expiring_clients_count;
@@ -235,12 +229,12 @@ typedef struct coord_lock_listing {
     size_t count;
     bool more;
     uint64_t revision;       /* of the page */
-    uint64_t claims_omitted; /* holders and waiters not shown; always 0 with a 0.1.0 leader */
+    uint64_t claims_omitted; /* holders and waiters not shown */
 } coord_lock_listing;
 /* Lists locks with holders or waiters at @path and below, starting after the path @after (NULL:
  * from the start). @limit 0 uses the server's page size. A missing node is not an error. Free
- * the result with coord_lock_listing_free. A lock shows its first 4,096 holders and 4,096 waiters
- * (256 with a 0.1.0 leader); its coord_stat has the totals. */
+ * the result with coord_lock_listing_free. A lock shows its first 4,096 holders and 4,096 waiters;
+ * its coord_stat has the totals. */
 COORD_API COORD_MUST_USE coord_error coord_locks(coord_session *session, const char *path,
                                                  const char *after, uint32_t limit,
                                                  int64_t deadline_ms,
@@ -308,8 +302,7 @@ typedef struct coord_activity {
 /* Asks the leader what its clients do; needs no session. Rates are the differences of two results.
  * The leader samples requests for ten seconds after each call, so the first result has no busy
  * sessions or paths. The lists have at most ten entries, and omit what the access lists hide.
- * Free the result with coord_activity_free. Returns COORD_ERR_UNAVAILABLE if no leader answers,
- * and COORD_ERR_UNSUPPORTED if it runs release 0.2.0 or an earlier one. */
+ * Free the result with coord_activity_free. Returns COORD_ERR_UNAVAILABLE if no leader answers. */
 COORD_API COORD_MUST_USE coord_error coord_activity_get(coord_client *client, int64_t deadline_ms,
                                                         coord_activity **ret_activity);
 /* Accepts NULL. */

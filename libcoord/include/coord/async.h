@@ -57,7 +57,7 @@ typedef struct coord_result {
     const struct coord_activity *activity;
     const struct coord_znode *znode;
     const struct coord_evidence *evidence;
-    int64_t tick_ms; /* of coord_once_check_async. Since 0.8. */
+    int64_t tick_ms; /* of coord_once_check_async. */
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -84,7 +84,7 @@ typedef void coord_done_callback(void *context, const coord_result *result);
  * still queued at its deadline also gets COORD_ERR_THROTTLED.
  *
  * A session's writes take effect in the order of the calls. They are batched, so more calls in
- * flight give more throughput. May be called from a callback. Since 0.1. */
+ * flight give more throughput. May be called from a callback. */
 COORD_API COORD_MUST_USE coord_error coord_set_async(coord_session *session, const char *path,
                                                      const void *content, size_t length,
                                                      const coord_write_options *options,

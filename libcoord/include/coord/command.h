@@ -49,8 +49,8 @@ typedef struct coord_command_end {
     int code;         /* the exit code, or 128 + N after signal N */
     int start_error;  /* an errno if it could not be executed; `code` is then 126 or 127 */
     bool uncontained; /* `contain` was set, but no PID namespace was available */
-    bool was_told;    /* it got TERM, INT, HUP or QUIT through the library, or Ctrl-C. Since 0.8. */
-    bool left_work;   /* processes of its job outlived it, and were ended. Since 0.9. */
+    bool was_told;    /* it got TERM, INT, HUP or QUIT through the library, or Ctrl-C. */
+    bool left_work;   /* processes of its job outlived it, and were ended. */
 } coord_command_end;
 
 /* Runs a command as `coordctl lock` does: it and its descendants are dead before another client

@@ -27,7 +27,7 @@ typedef struct coord_history_page {
 } coord_history_page;
 
 /* Lists the events that the cell still has for @path, which need not exist, and with @subtree for
- * its descendants. A leader of version 0.1.0 answers COORD_ERR_INVALID.
+ * its descendants.
  * @after     the previous page, or NULL. Events may be missing between the two if the new `floor`
  *            has reached its `last_revision`.
  * @ret_page  free with coord_history_page_free(). */

@@ -19,9 +19,8 @@ extern "C" {
  * @ret_sequencer  names the kept lock; free it with coord_free. It differs from the sequencer of
  *                 @lock only if the lock is shared. May be NULL.
  *
- * Returns COORD_OK, COORD_ERR_NOT_HELD (taken by force), COORD_ERR_EPHEMERAL, COORD_ERR_QUOTA or
- * COORD_ERR_UNSUPPORTED (the cell is below feature level 3). After COORD_ERR_MAYBE_APPLIED or
- * COORD_ERR_EXPIRED, coord_locks shows whether it is kept. */
+ * Returns COORD_OK, COORD_ERR_NOT_HELD (taken by force), COORD_ERR_EPHEMERAL or COORD_ERR_QUOTA.
+ * After COORD_ERR_MAYBE_APPLIED or COORD_ERR_EXPIRED, coord_locks shows whether it is kept. */
 COORD_API COORD_MUST_USE coord_error coord_lock_keep(coord_lock *lock, int64_t keep_ms,
                                                      const char *note, int64_t deadline_ms,
                                                      char **ret_sequencer);

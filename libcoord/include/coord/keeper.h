@@ -1,5 +1,5 @@
 /* coord/keeper.h - calls that outlive a session (docs/use/library.md).
- * <coord/coord.h> includes this header and states the conventions. Since 0.10.
+ * <coord/coord.h> includes this header and states the conventions.
  *
  * A keeper replaces its session after each expiry, and any number of threads may share it. To end a
  * program, call coord_keeper_stop, wait for those threads, and call coord_keeper_close. */
@@ -87,7 +87,7 @@ COORD_API COORD_MUST_USE coord_error coord_lock_sleep(const coord_lock *lock, in
  * coord_lead or coord_keeper_lock, it is valid as long as the lock. Returns NULL for NULL. */
 COORD_API coord_session *coord_lock_session(const coord_lock *lock);
 
-/* A task is a followed node, an observed election or a registration. Since 0.11. */
+/* A task is a followed node, an observed election or a registration. */
 typedef struct coord_task coord_task;
 
 /* A node and its direct children at one revision. It is valid during the callback. */
@@ -120,9 +120,7 @@ typedef void coord_view_callback(void *context, const coord_view *view);
  * Returns COORD_OK, or:
  *   COORD_ERR_INVALID    an argument is invalid.
  *   COORD_ERR_QUOTA      the keeper has 1024 tasks.
- *   COORD_ERR_CANCELLED  the keeper or its client is being closed.
- *
- * Since 0.11. */
+ *   COORD_ERR_CANCELLED  the keeper or its client is being closed. */
 COORD_API COORD_MUST_USE coord_error coord_keeper_follow(coord_keeper *keeper, const char *path,
                                                          coord_view_callback *callback,
                                                          void *context, coord_task **ret_task);
@@ -131,8 +129,7 @@ COORD_API COORD_MUST_USE coord_error coord_keeper_follow(coord_keeper *keeper, c
  * as with coord_observe. The first report also comes if nobody leads; its `value` is then NULL.
  * After a new session, a report has `missed` set, unless the same leader still leads.
  *
- * The call returns at once. Retries, @ret_task and the errors are as for coord_keeper_follow.
- * Since 0.11. */
+ * The call returns at once. Retries, @ret_task and the errors are as for coord_keeper_follow. */
 COORD_API COORD_MUST_USE coord_error coord_keeper_observe(coord_keeper *keeper, const char *path,
                                                           coord_leader_callback *callback,
                                                           void *context, coord_task **ret_task);
@@ -144,7 +141,7 @@ COORD_API COORD_MUST_USE coord_error coord_keeper_observe(coord_keeper *keeper, 
  * @value  @length bytes, such as an address; they are copied.
  *
  * The call returns at once, and coord_task_error tells when the node exists. Retries, @ret_task and
- * the errors are as for coord_keeper_follow, with COORD_ERR_TOO_LARGE for @value. Since 0.11. */
+ * the errors are as for coord_keeper_follow, with COORD_ERR_TOO_LARGE for @value. */
 COORD_API COORD_MUST_USE coord_error coord_keeper_register(coord_keeper *keeper, const char *path,
                                                            const void *value, size_t length,
                                                            coord_task **ret_task);
@@ -158,16 +155,14 @@ COORD_API COORD_MUST_USE coord_error coord_keeper_register(coord_keeper *keeper,
  *   COORD_ERR_JEOPARDY     the lease was not renewed in time, so changes may be missing.
  *   COORD_ERR_NODE_EXISTS  another node has the path of a registration.
  *   COORD_ERR_PERMISSION   the cell refuses the task. Other refusals are returned likewise.
- *   COORD_ERR_CANCELLED    the keeper or its client is closed.
- *
- * Since 0.11. */
+ *   COORD_ERR_CANCELLED    the keeper or its client is closed. */
 COORD_API coord_error coord_task_error(const coord_task *task);
 
 /* Ends a task and frees it. It waits for a running callback of the task, unless a callback calls
  * it, and none runs afterwards. The node of a registration is deleted in the background.
  *
  * A task goes on after coord_keeper_stop, and ends with coord_keeper_close. Its handle must still
- * be closed, before or after. Since 0.11. */
+ * be closed, before or after. */
 COORD_API void coord_task_close(coord_task *task);
 
 /* Waits until the keeper has a session, and lends it to the caller. The pointer stays valid even if

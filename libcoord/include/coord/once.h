@@ -1,5 +1,5 @@
 /* coord/once.h - a job that runs once for each tick (docs/reference/scheduled-jobs.md).
- * <coord/coord.h> includes this header and states the conventions. Since 0.8.
+ * <coord/coord.h> includes this header and states the conventions.
  *
  * A tick is one scheduled time of a job, in Unix milliseconds. The job's node is its lock, and its
  * content records the last finished tick. */

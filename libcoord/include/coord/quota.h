@@ -15,7 +15,7 @@ typedef enum coord_quota_kind {
     COORD_QUOTA_SESSIONS = 2, /* of each principal, as the next five */
     COORD_QUOTA_WATCHES = 3,
     COORD_QUOTA_RATE = 4, /* requests per second; at least 1 */
-    /* These need feature level 4. In a listing, coord_quota_limit_of finds them. */
+    /* In a listing, coord_quota_limit_of finds these. */
     COORD_QUOTA_CONNECTIONS = 5, /* to each member; a listing counts those to the leader */
     COORD_QUOTA_WAITS = 6,       /* lock requests that wait */
     COORD_QUOTA_MEMORY = 7,      /* bytes for its sessions, their locks and their stored answers */

@@ -1,5 +1,5 @@
 /* coord/recipes.h - locks by path: one, several at once, and semaphores (docs/use/locks.md).
- * <coord/coord.h> includes this header and states the conventions. Since 0.3.
+ * <coord/coord.h> includes this header and states the conventions.
  *
  * These calls take paths, and create missing nodes with their parents. Each yields a coord_lock,
  * which coord_unlock releases and frees. @timeout_ms and the errors are as for coord_lock_acquire:
@@ -16,7 +16,6 @@ extern "C" {
 enum { COORD_SEMAPHORE_LIMIT_MAX = 1000, COORD_LOCK_PATHS_MAX = 64 };
 
 /* Acquires the lock of @path. A free lock takes one round trip, also if its node is missing.
- * Since 0.5.
  *
  * @options  may be NULL. With `transient`, the lock leaves no node behind. */
 COORD_API COORD_MUST_USE coord_error coord_lock_path(coord_session *session, const char *path,
@@ -26,7 +25,8 @@ COORD_API COORD_MUST_USE coord_error coord_lock_path(coord_session *session, con
 /* Acquires one of @limit permits. Callers are served first come, first served.
  *
  * A permit is the exclusive lock of the node "@path/permit-K-of-@limit", with its own sequencer.
- * A plain lock of @path itself stops admissions; from feature level 5 on, it overtakes the waiters.
+ * A plain lock of @path itself stops admissions, and overtakes the waiters.
+ * A Byzantine cell at feature level 4 answers COORD_ERR_UNSUPPORTED.
  * @limit    1 to COORD_SEMAPHORE_LIMIT_MAX. While a permit of another limit is held, the call
  *           returns COORD_ERR_INVALID, and the detail names both limits.
  * @options  may be NULL; `shared` is not allowed. */
