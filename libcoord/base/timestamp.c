@@ -1,12 +1,15 @@
 /* timestamp.c - see timestamp.h. */
+#define _GNU_SOURCE
 #include "libcoord/base/timestamp.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "libcoord/base/check.h"
 
 enum { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, MILLISECOND, FIELDS_COUNT };
-enum { FIRST_YEAR = 1970, MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
+enum { FIRST_YEAR = 1970, TM_FIRST_YEAR = 1900 };
+enum { DAY_S = 24 * 60 * 60, MINUTE_MS = 60 * 1000, DAY_MS = 1000 * DAY_S };
 
 static const struct field {
     char prefix; /* or 0 */
@@ -15,30 +18,15 @@ static const struct field {
                           {'T', 2, 0, 23},          {':', 2, 0, 59}, {':', 2, 0, 59},
                           {'.', 3, 0, 999}};
 
-static int64_t leap_years_through(int64_t year)
-{
-    return year / 4 - year / 100 + year / 400;
-}
-
-/* Returns the days from 1970 to the first of the month. Month 13 is the next January. */
-static int64_t days_before(int64_t year, int64_t month)
-{
-    static const int in_common_year[] = {0,   31,  59,  90,  120, 151, 181,
-                                         212, 243, 273, 304, 334, 365};
-    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): the month is 1 to 13 */
-    return (year - FIRST_YEAR) * 365 + in_common_year[month - 1] +
-           leap_years_through(month > 2 ? year : year - 1) - leap_years_through(FIRST_YEAR - 1);
-}
-
+/* This file asks libc only about noon. Under a zone such as right/UTC, gmtime_r and timegm count
+ * leap seconds, and the machines of one job would read its record differently. */
 struct timestamp_date timestamp_date(int64_t unix_ms)
 {
     CHECK(unix_ms >= 0 && unix_ms <= TIMESTAMP_MS_MAX);
-    int64_t days = unix_ms / DAY_MS, year = FIRST_YEAR + days / 365, month = 12;
-    while (days_before(year, 1) > days)
-        year--;
-    while (month > 1 && days_before(year, month) > days)
-        month--;
-    return (struct timestamp_date){year, month, days - days_before(year, month) + 1};
+    const time_t noon = unix_ms / DAY_MS * DAY_S + DAY_S / 2;
+    struct tm parts;
+    CHECK(gmtime_r(&noon, &parts) != NULL);
+    return (struct timestamp_date){parts.tm_year + TM_FIRST_YEAR, parts.tm_mon + 1, parts.tm_mday};
 }
 
 void timestamp_format(int64_t unix_ms, char ret[TIMESTAMP_BYTES])
@@ -99,8 +87,12 @@ bool timestamp_parse(const char *text, int64_t *ret_unix_ms)
     }
     if (count <= MONTH || (count <= HOUR && *text != '\0') || !parse_zone(text, &offset_ms))
         return false;
-    int64_t total = days_before(values[YEAR], values[MONTH]) + values[DAY] - 1;
-    if (total >= days_before(values[YEAR], values[MONTH] + 1))
+    struct tm noon = {.tm_year = (int)values[YEAR] - TM_FIRST_YEAR,
+                      .tm_mon = (int)values[MONTH] - 1,
+                      .tm_mday = (int)values[DAY],
+                      .tm_hour = 12};
+    int64_t total = timegm(&noon) / DAY_S;
+    if (noon.tm_mday != values[DAY]) /* the month has no such day */
         return false;
     for (int i = HOUR; i < FIELDS_COUNT; i++)
         total = total * (fields[i].max + 1) + values[i];

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "libcoord/base/timestamp.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -37,6 +38,22 @@ static void test_timestamp__may_be_short_or_have_a_zone(void)
     }
 }
 
+static void test_timestamp__the_machines_zone_has_no_effect(void)
+{
+    /* The first zone counts leap seconds, where it is installed. */
+    static const char *const zones[] = {"right/UTC", "EAST-14", "UTC"};
+    for (size_t i = 0; i < sizeof zones / sizeof zones[0]; i++) {
+        char text[TIMESTAMP_BYTES];
+        int64_t ms = 0;
+        CU_ASSERT_EQUAL(setenv("TZ", zones[i], 1),
+                        0); /* NOLINT(concurrency-mt-unsafe): one thread */
+        tzset();
+        timestamp_format(INT64_C(1835481600000), text);
+        CU_ASSERT_STRING_EQUAL(text, "2028-03-01T00:00:00.000Z");
+        CU_ASSERT(timestamp_parse(text, &ms) && ms == INT64_C(1835481600000));
+    }
+}
+
 static void test_timestamp__other_text_is_refused(void)
 {
     static const char *const wrong[] = {"",
@@ -65,6 +82,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_timestamp__agrees_with_gmtime_and_reads_back),
         TEST(test_timestamp__may_be_short_or_have_a_zone),
+        TEST(test_timestamp__the_machines_zone_has_no_effect),
         TEST(test_timestamp__other_text_is_refused),
     };
     return run_suite("timestamp", cases, sizeof cases / sizeof cases[0], argc, argv);
