@@ -10,4 +10,4 @@ target_link_libraries(coord_daemon
 # coordctl links this part too, and loads OpenSSL only when it is used.
 add_library(coord_settings_syntax STATIC settings.c settings_line.c tls_members.c)
 target_include_directories(coord_settings_syntax SYSTEM PUBLIC ${OPENSSL_INCLUDE_DIRS})
-target_link_libraries(coord_settings_syntax PUBLIC coord_os PRIVATE coord_encoding coord_flags)
+target_link_libraries(coord_settings_syntax PUBLIC coord_os coord_files PRIVATE coord_flags)

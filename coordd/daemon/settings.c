@@ -15,7 +15,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/lookalike.h"
 #include "libcoord/base/units_parse.h"
-#include "libcoord/encoding/encoding.h"
+#include "libcoord/files/text_file.h"
 
 enum {
     KEY_BYTES_MAX = 64,
@@ -225,17 +225,18 @@ enum err settings_read_text(const char *path, char **ret, char *why)
     }
     char *bytes = check_malloc(FILE_BYTES_MAX + 1);
     size_t length = fread(bytes, 1, FILE_BYTES_MAX + 1, file);
-    const char *cause = "save it as UTF-8";
+    const struct text_file read = text_file_of(bytes, length);
     enum err e = ERR_INVALID;
     if (ferror(file))
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: %s", path, strerror(errno));
     else if (length > FILE_BYTES_MAX)
         (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: larger than %d bytes", path, FILE_BYTES_MAX);
-    else if ((*ret = encoding_to_utf8(bytes, length, &length, &cause)) == NULL ||
-             strlen(*ret) != length)
-        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s: not a text file: %s", path, cause);
+    else if (read.bad_line != 0)
+        (void)snprintf(why, SETTINGS_WHY_BYTES, "%s:%zu: " TEXT_FILE_ERROR, path, read.bad_line);
     else
         e = ERR_OK;
+    if (e == ERR_OK)
+        *ret = memcpy(check_calloc(read.length + 1, 1), read.text, read.length);
     free(bytes);
     (void)fclose(file);
     return e;

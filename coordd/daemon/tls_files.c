@@ -13,6 +13,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "libcoord/base/tls_key.h"
+#include "libcoord/files/text_file.h"
 #include "libcoord/system/tls_path.h"
 
 struct file {
@@ -91,6 +92,8 @@ static BIO *open_file(const struct file *f, bool secret)
         (void)fail(f, "not a regular file of at most 16 MiB", "");
     else if (secret && (s.st_mode & S_IRWXO) != 0)
         (void)fail(f, "its mode leaves it open to others; run chmod 600 on it", "");
+    else if (text_file_begins_wide(fd))
+        (void)fail(f, TEXT_FILE_ERROR, "");
     else
         CHECK((stream = fdopen(fd, "r")) != NULL);
     if (stream == NULL && fd >= 0)

@@ -12,12 +12,12 @@
 #include "coordd/daemon/tls_files.h"
 #include "libcoord/base/bytes.h"
 #include "libcoord/base/check.h"
+#include "libcoord/files/text_file.h"
 #include "libcoord/system/tls_path.h"
 
 #define OPERATOR_PREFIX "operator:"
 #define EVERYBODY       "everybody"
 #define MARK            "had-admitted-list"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum {
     DIGEST_BYTES = SHA256_DIGEST_LENGTH,
@@ -122,13 +122,15 @@ static void parse_file(struct tls_admitted *a, BIO *file, struct buffer *entries
     const char *error = NULL;
     uint32_t number = 0;
     for (int length; error == NULL && (length = BIO_get_line(file, line, sizeof line)) > 0;) {
-        const size_t mark = strlen(BYTE_ORDER_MARK);
+        /* Files that were joined may have a mark on any line. */
+        const struct text_file read = text_file_of(line, (size_t)length);
         number++;
-        if (strlen(line) != (size_t)length || length == LINE_BYTES - 1)
-            error = "is too long, or is not text in UTF-8";
+        if (length == LINE_BYTES - 1)
+            error = "is too long";
+        else if (read.bad_line != 0)
+            error = TEXT_FILE_ERROR;
         else
-            error = parse_line(a, line + (strncmp(line, BYTE_ORDER_MARK, mark) == 0 ? mark : 0),
-                               entries);
+            error = parse_line(a, line + (read.text - line), entries);
     }
     if (error != NULL)
         (void)snprintf(a->why, sizeof a->why, "%.240s: line %u %s", a->path, number, error);

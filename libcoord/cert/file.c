@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/files/text_file.h"
+
 void cert_explain(char why[CERT_WHY_BYTES], const char *format, ...)
 {
     va_list arguments;
@@ -68,9 +70,8 @@ FILE *pem_open(const char *path, char why[CERT_WHY_BYTES])
     if (file == NULL)
         cert_explain(why, "cannot read %s: %s", path,
                      special ? "not a regular file" : strerror(errno));
-    char mark[2];
-    if (file != NULL && pread(fileno(file), mark, 2, 0) == 2 && memcmp(mark, "\xff\xfe", 2) == 0) {
-        cert_explain(why, "%s is in UTF-16; save it as ASCII or UTF-8", path);
+    if (file != NULL && text_file_begins_wide(fileno(file))) {
+        cert_explain(why, "%s " TEXT_FILE_ERROR, path);
         (void)fclose(file);
         return NULL;
     }

@@ -280,7 +280,7 @@ class Files(Scene):
         damage = [
             ("", "it names no user"),
             (self.bob_line + self.root_line[:-5], "line 2 must end with a key"),
-            (self.bob_line.encode("utf-16"), "line 1 is too long, or is not text"),
+            (self.bob_line.encode("utf-16"), "is not UTF-8 text"),
             (f"user  {key}", "line 1 is not ROLE"),
             (f"user operator:bob {key}", "line 1 has a name with a ':'"),
             (f"admin bob {key}", "line 1 must begin"),

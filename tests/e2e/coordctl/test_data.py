@@ -60,7 +60,7 @@ class Transfer(Case):
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         text = self.file.read_text("utf-8")
         self.assertIn('{"path":"/trip","content":"top"}\n', text)
-        for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-be"):
+        for encoding in ("utf-8", "utf-8-sig"):
             self.file.write_text(text, encoding, newline="\r\n")
             own.ok("import", str(self.file), f"/new/{encoding}")
             self.assertEqual(list(exported(f"/new/{encoding}").items()),
@@ -74,10 +74,26 @@ class Transfer(Case):
         self.assertEqual(exported("/controls"), nodes)
 
     def test_a_transaction_is_read_as_editors_save_it(self) -> None:
-        for encoding in ("utf-8-sig", "utf-16"):
+        for encoding in ("utf-8", "utf-8-sig"):
             self.file.write_text(f"put /saved é{encoding}\r\n", encoding)
             own.ok("txn", "-f", str(self.file))
             self.assertEqual(exported("/saved"), {"/saved": f"é{encoding}".encode()})
+
+    def test_every_reader_refuses_another_encoding_and_names_the_remedy(self) -> None:
+        file = str(self.file)
+        put({"/encoded": b"old"})
+        readers = [('{"path":"/encoded","content":"é"}', "import", "--overwrite", file),
+                   ("put /encoded é", "txn", "-f", file),
+                   ("put /encoded é", "-f", file),
+                   ("é", "diff", "/encoded", file),
+                   ("é {{/encoded}}", "watch", "--once", "--template", file, "--render", file + ".out")]
+        for text, *words in readers:
+            for encoding in "cp1252", "utf-16", "utf-16-le", "utf-16-be", "utf-32":
+                self.file.write_text(text + "\n", encoding)
+                done = own.ctl(*words)
+                self.assertNotEqual(done.returncode, 0, (words, encoding))
+                self.assertRegex(done.stderr, "is not UTF-8 text; .*'iconv -f ENCODING -t UTF-8'")
+        self.assertEqual(exported("/encoded"), {"/encoded": b"old"})
 
     def test_a_folder_may_exceed_one_answer_and_one_transaction(self) -> None:
         nodes = {f"/wide/{i}": b"%d" % i for i in range(cell.sized(10001, 100000))}
@@ -149,9 +165,9 @@ class Transfer(Case):
         put({"/text": b"a\nb\n"})
         self.refused(1, "@@ -1,2 +1,2 @@\n a\n-b\n+\\x1b\n", "diff", "/text", "-", given="a\n\x1b\n")
         self.refused(2, "No such file", "diff", "/text", str(self.file))
-        self.file.write_text("a\r\nb\r\n", "utf-16")
+        self.file.write_text("a\r\nb\r\n", "utf-8-sig")
         self.assertTrue(own.json("diff", "/text", str(self.file))["equal"])
-        self.refused(1, "Binary", "diff", "--bytes", "/text", str(self.file))
+        self.refused(1, "@@", "diff", "--bytes", "/text", str(self.file))
 
     def test_diff_compares_a_subtree_with_an_export(self) -> None:
         put({"/d/a": b"1", "/d/b": b"2", "/d/same": b""})

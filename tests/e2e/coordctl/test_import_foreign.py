@@ -32,7 +32,7 @@ class Foreign(unittest.TestCase):
             nodes = {"": b"", "/db": b"own", "/db/a": b"", "/db/a/é b": bytes(range(256)),
                      "/dir": b"", "/empty": b"", "/x": b"1"}
             self.assertEqual(own.json("import", input=given)["created"], 7)
-            own.ok("import", "-", f"/moved/{top}", input=given.encode("utf-16"), text=False)
+            own.ok("import", "-", f"/moved/{top}", input=given.encode("utf-8-sig"), text=False)
             for place in (f"/{top}", f"/moved/{top}"):
                 self.assertEqual(exported(place), {place + p: v for p, v in nodes.items()})
             own.ok("put", f"/{top}", "a folder has no content that could conflict")

@@ -192,10 +192,9 @@ class Scripts(Base):
         self.assertEqual(self.own.ctl("shell", "status").returncode, 2)
 
     def test_files_are_read_as_editors_save_them(self):
-        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
-            for mark in ("", "\ufeff"):
-                (self.top / "s").write_bytes(f"{mark}echo é😀\r\npwd".encode(encoding))
-                self.assertEqual(self.own.ok("-f", str(self.top / "s")), "é😀\n/\n")
+        for mark in ("", "\ufeff"):
+            (self.top / "s").write_bytes(f"{mark}echo é😀\r\npwd".encode())
+            self.assertEqual(self.own.ok("-f", str(self.top / "s")), "é😀\n/\n")
 
     def test_redirections(self):
         done = self.script("mkdir /r\ncd r\ntxn -f - <<'END' > log\nput /r/a x\nEND\nget a > f\n"

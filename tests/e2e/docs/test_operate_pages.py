@@ -62,7 +62,7 @@ class Settings(hosts.Hosts):
                            ("tls = off", "given twice"), ("id = 1", "give --seat instead"), ("memory = 1", "could not begin"),
                            ("audit = some", "expected admin or all"), ("tls_members = x", "expected ID=DNS-NAME"),
                            ("members = 1=x:1", "members"), ("SEAT=2", "(?i)seat"),
-                           ("a\0b", "not a text file")):
+                           ("a\0b", "is not UTF-8 text")):
             self.shared.write_text(f"{self.first}{line}\n")
             self.assertRegex(self.sh("coordctl setup prod x y z", "(exit 1)"), said)
             self.assertEqual((self.folder / "prod/member-3/coordd.conf").read_text(), handed_out)
@@ -76,7 +76,7 @@ class Settings(hosts.Hosts):
 
     def test_setup_reads_its_files_as_the_server_does(self):
         text = self.first.replace("name = prod", ' Name="prod" # ours') + "  LISTEN = '10.0.0.1:7400'\n"
-        for encoding in "utf-8-sig", "utf-16":
+        for encoding in "utf-8", "utf-8-sig":
             self.shared.write_text(text, encoding, newline="\r\n")
             self.sh("coordctl setup prod --name prod x y z")
             self.sh("coordd check prod/member-2/coordd.conf", "prod/member-2/coordd.conf: the settings are valid")

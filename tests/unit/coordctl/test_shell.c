@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/encoding/encoding.h"
 #include "tests/support/runner.h"
 #include "tools/common/memory.h"
 #include "tools/coordctl/shell/inner.h"
@@ -148,17 +147,6 @@ static void test_shell__tab_inserts_the_common_part(void)
     }
 }
 
-static void test_shell__broken_utf16_is_refused_with_the_cause(void)
-{
-    size_t length;
-    const char *why = "";
-    CU_ASSERT(encoding_to_utf8("\xff\xfex", 3, &length, &why) == NULL &&
-              strstr(why, "ends inside"));
-    CU_ASSERT(encoding_to_utf8("\xff\xfe\0\xd8x\0", 6, &length, &why) == NULL &&
-              strstr(why, "surrogate"));
-    CU_ASSERT(encoding_to_utf8("x\0\0\0", 4, &length, &why) == NULL && strstr(why, "UTF-32"));
-}
-
 static void test_shell__only_local_files_start_at_home(void)
 {
     static const char *const cases[][2] = {
@@ -228,7 +216,6 @@ int main(int argc, char **argv)
         TEST(test_shell__only_local_files_start_at_home),
         TEST(test_shell__the_saved_line_ends_before_a_value),
         TEST(test_shell__tab_inserts_the_common_part),
-        TEST(test_shell__broken_utf16_is_refused_with_the_cause),
         TEST(test_shell__a_lookalike_that_may_be_syntax_is_refused),
         TEST(test_shell__a_name_with_a_lookalike_stays_reachable),
     };

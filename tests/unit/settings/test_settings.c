@@ -152,7 +152,6 @@ static void test_settings__common_spellings_give_the_same_values(void)
         "listen_on = \"a:1\" # \"b\"\ncount = '9'",
         "Listen_On = a:1\nCOUNT = 9",
         "listen_on\u00a0=\u202fa:1\u200b\n\u00a0\ncount = \u201c9\u201d",
-        "# caf\xe9\nlisten_on\xa0= a:1\ncount = 9\xa0",
         "\ufefflisten_on = a:1\r\ncount = 9\r\n",
         "# comment\rlisten_on = a:1\rcount = 9\r",
     };
@@ -166,18 +165,15 @@ static void test_settings__common_spellings_give_the_same_values(void)
     expect_file_refused("count = 1\u00a000", "not '1 00'");
 }
 
-static void test_settings__utf16_is_read_and_binary_is_refused(void)
+static void test_settings__another_encoding_and_binary_are_refused(void)
 {
     static const char16_t wide[] = u"\ufefflisten_on = a:1 # \u20ac\r\ncount = 9\r\n";
-    char swapped[sizeof wide - sizeof wide[0]];
-    swab(wide, swapped, sizeof swapped);
-    expect_both_read(wide, sizeof swapped);
-    expect_both_read(swapped, sizeof swapped);
-    expect_both_read(wide + 1, sizeof swapped - sizeof wide[0]);
-    CU_ASSERT_EQUAL(take_bytes(wide, sizeof swapped - 1), ERR_INVALID);
+    CU_ASSERT_EQUAL(take_bytes(wide, sizeof wide - sizeof wide[0]), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "'iconv -f ENCODING -t UTF-8'"));
+    expect_file_refused("count = 9\n# caf\xe9\n", ":2: is not UTF-8 text");
     static const char binary[] = "count = 9\0 9";
     CU_ASSERT_EQUAL(take_bytes(binary, sizeof binary - 1), ERR_INVALID);
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "not a text file"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, ":1: is not UTF-8 text"));
     CU_ASSERT_EQUAL(settings_take_file(settings, COUNT, "/dev/zero", why), ERR_INVALID);
     CU_ASSERT_PTR_NOT_NULL(strstr(why, "larger than"));
 }
@@ -210,7 +206,6 @@ static void test_settings__a_path_is_read_as_it_was_meant(void)
         {"folder = '/no/team\u2019s'", "/no/team\u2019s"},
         {"folder = \u2018/no/team\u2019s\u2019 # x", "/no/team\u2019s"},
         {"folder = \u00ab\u00a0/no/b\u00a0\u00bb", "/no/b"},
-        {"folder = \x93/no/b\x94", "/no/b"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         CU_ASSERT_EQUAL(take_text(cases[i][0]), ERR_OK);
@@ -249,7 +244,7 @@ int main(int argc, char **argv)
         TEST(test_settings__wrong_lines_are_named_with_their_number),
         TEST(test_settings__a_path_may_contain_a_hash_sign),
         TEST(test_settings__common_spellings_give_the_same_values),
-        TEST(test_settings__utf16_is_read_and_binary_is_refused),
+        TEST(test_settings__another_encoding_and_binary_are_refused),
         TEST(test_settings__a_missing_file_is_told_apart),
         TEST(test_settings__a_duration_may_have_several_parts),
         TEST(test_settings__a_path_is_read_as_it_was_meant),

@@ -1,4 +1,4 @@
-/* decode.h - converts a text file, as editors save it, to lines of UTF-8. */
+/* decode.h - removes what editors add to a text file: a byte order mark and CRLF. */
 #ifndef COORDCTL_CLI_DECODE_H
 #define COORDCTL_CLI_DECODE_H
 
@@ -7,8 +7,7 @@
 
 #include "tools/common/problem.h"
 
-/* Like encoding_to_utf8. Also turns CRLF into LF, and refuses NUL and invalid UTF-8 with the line
- * number. */
+/* Returns the text and a NUL, which the caller frees; or NULL if text_file.h refuses the data. */
 char *decode_lines(const char *data, size_t length, size_t *ret_length, struct problem *why);
 
 #endif

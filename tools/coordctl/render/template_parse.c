@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/files/text_file.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/coordctl/cli/typed.h"
@@ -247,13 +248,12 @@ static void share_lists(struct mustache *t)
 
 bool template_parse(struct mustache *t, const char *text, size_t length, struct problem *why)
 {
-    static const char mark[] = "\xef\xbb\xbf";
+    const struct text_file file = text_file_of(text, length);
     *t = (struct mustache){.sources =
                                memory_resize(NULL, TEMPLATE_SOURCES_MAX, sizeof(*t->sources))};
-    if (strlen(text) != length)
-        return problem_set(why, "contains a NUL byte; if it is UTF-16, save it as UTF-8");
-    if (strncmp(text, mark, strlen(mark)) == 0)
-        text += strlen(mark);
+    if (file.bad_line != 0)
+        return problem_set(why, "line %zu: " TEXT_FILE_ERROR, file.bad_line);
+    text = file.text;
     struct parser p = {t, why, text, text, .line = 1, .open = "{{", .close = "}}"};
     for (const char *from; (from = strstr(p.at, p.open)) != NULL;)
         if (!parse_tag(&p, from))

@@ -13,7 +13,7 @@
 
 enum {
     SHELL_JOBS_MAX = 64,              /* one more is refused */
-    SHELL_INPUT_BYTES_MAX = 20 << 20, /* a longer line, here-document or UTF-16 script is refused */
+    SHELL_INPUT_BYTES_MAX = 20 << 20, /* a longer line or here-document is refused */
     SHELL_NAME_BYTES = 256,
     SHELL_OTHERS_MAX = 31, /* cells beside the shell's own; one more is refused */
 };

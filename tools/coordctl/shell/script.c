@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "libcoord/encoding/encoding.h"
+#include "libcoord/files/text_file.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/input.h"
@@ -62,7 +62,7 @@ static void read_more(struct shell *sh, struct script *s)
     else if (errno != EINTR && errno != EAGAIN)
         refuse(sh, strerror(errno));
     if (s->length > SHELL_INPUT_BYTES_MAX)
-        refuse(sh, "a line, or a script in UTF-16, is longer than 20 MiB");
+        refuse(sh, "a line is longer than 20 MiB");
 }
 
 static const char *find_feed(const struct script *s)
@@ -70,38 +70,26 @@ static const char *find_feed(const struct script *s)
     return memchr(s->data + s->start, '\n', s->length - s->start);
 }
 
-static void decode(struct shell *sh, struct script *s)
-{
-    const char *why;
-    char *text = encoding_to_utf8(s->data, s->length, &s->length, &why);
-    if (text == NULL) {
-        refuse(sh, why);
-        return;
-    }
-    free(s->data);
-    s->data = text;
-}
-
 char *script_read(struct shell *sh)
 {
     struct script *s = sh->script;
-    /* UTF-16 is read to its end and converted at once. */
-    while (!s->ended && !shell_is_cancelled(sh) &&
-           (find_feed(s) == NULL || (s->line == 0 && encoding_is_wide(s->data, s->length))))
+    while (!s->ended && !shell_is_cancelled(sh) && find_feed(s) == NULL)
         if (shell_wait(sh, s->fd, -1, true))
             read_more(sh, s);
-    if (s->line == 0 && !shell_is_cancelled(sh))
-        decode(sh, s);
     if (shell_is_cancelled(sh) || s->start == s->length)
         return NULL;
     const char *line = s->data + s->start, *feed = find_feed(s);
     size_t length = feed != NULL ? (size_t)(feed - line) : s->length - s->start;
-    if (memchr(line, 0, length) != NULL) {
-        refuse(sh, "the line contains a NUL byte");
+    const struct text_file file = text_file_of(line, length);
+    if (file.bad_line != 0) {
+        refuse(sh, TEXT_FILE_ERROR);
         return NULL;
     }
     s->start += length + (feed != NULL);
-    s->line++;
+    if (s->line++ == 0) { /* a later mark may be the content of a here-document */
+        line = file.text;
+        length = file.length;
+    }
     return memory_copy(line, length - (length > 0 && line[length - 1] == '\r'));
 }
 

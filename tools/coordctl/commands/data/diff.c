@@ -75,7 +75,8 @@ static void compare_texts(struct comparison *c, const struct item *node, const s
     if (ours.value == NULL || theirs.value == NULL)
         report(c, node->path, node, file);
     else if (item_has_value(&ours, theirs.value, theirs.length))
-        text_message("only the encoding or the line endings differ; --bytes compares them too");
+        text_message(
+            "only a byte order mark or the line endings differ; --bytes compares them too");
     else
         report(c, node->path, &ours, &theirs);
     free(ours.value);

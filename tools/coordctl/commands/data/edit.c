@@ -19,8 +19,8 @@
 #include "tools/coordctl/commands/data/nodes.h"
 #include "tools/coordctl/commands/data/options.h"
 
-/* UTF-16 with CRLF takes up to four times the room. A larger draft is refused. */
-enum { DRAFT_BYTES_MAX = 4 * NODES_CONTENT_BYTES_MAX + 8 };
+/* A draft with CRLF and a byte order mark takes up to twice the room. A larger draft is refused. */
+enum { DRAFT_BYTES_MAX = 2 * NODES_CONTENT_BYTES_MAX + 8 };
 
 /* A missing node is empty, with generation 0. */
 static int read_node(struct cell *cell, const char *path, struct item *node)
@@ -41,7 +41,7 @@ static int read_node(struct cell *cell, const char *path, struct item *node)
     return EXIT_DONE;
 }
 
-/* Undoes what editors add: another encoding, CRLF, and a line feed after a one-line value. */
+/* Undoes what editors add: a byte order mark, CRLF, and a line feed after a one-line value. */
 static bool restore_style(const struct item *old, struct item *saved, const char *file)
 {
     struct problem why;
@@ -144,7 +144,7 @@ static const struct command rows[] = {
      .details = "Runs $EDITOR, $VISUAL or vi, and writes the result unless the node has changed\n"
                 "meanwhile. After a failure, your text stays in a file whose name is printed.\n"
                 "Creates a missing node. Without --bytes, removes what the editor added: a byte\n"
-                "order mark, UTF-16, CRLF, or a newline after a one-line value.\n",
+                "order mark, CRLF, or a newline after a one-line value.\n",
      .example = "edit /app/config",
      .form = {.operands = "PATH", .operands_min = 1, .operands_max = 1, .options = {&option_bytes}},
      .run = data_edit},

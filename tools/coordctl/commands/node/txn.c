@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/encoding/encoding.h"
+#include "libcoord/files/text_file.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
@@ -194,21 +194,22 @@ static int txn_run(struct cell *cell, const struct arguments *a)
     char why[TXN_WHY_BYTES];
     uint32_t line;
     size_t length;
-    const char *cause;
     char *saved = input_read(option_text(a, &option_file), FILE_BYTES_MAX, &length);
     if (saved == NULL)
         return EXIT_REFUSED;
-    char *text = encoding_to_utf8(saved, length, &length, &cause);
-    free(saved);
-    if (text == NULL)
-        return text_fail(EXIT_USAGE, "%s: %s", input_name(option_text(a, &option_file)), cause);
+    const struct text_file file = text_file_of(saved, length);
+    if (file.bad_line != 0) {
+        free(saved);
+        return text_fail(EXIT_USAGE, "%s:%zu: " TEXT_FILE_ERROR,
+                         input_name(option_text(a, &option_file)), file.bad_line);
+    }
     int code = EXIT_USAGE;
-    if (txn_script_parse(&script, text, length, &line, why))
+    if (txn_script_parse(&script, file.text, file.length, &line, why))
         code = run(cell, a, &script);
     else
         text_message("%s:%" PRIu32 ": %s", option_text(a, &option_file), line, why);
     txn_script_release(&script);
-    free(text);
+    free(saved);
     return code;
 }
 

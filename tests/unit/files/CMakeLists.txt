@@ -1,0 +1,1 @@
+coord_test(test_text_file LIBS coord_files)
