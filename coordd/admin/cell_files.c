@@ -4,12 +4,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "coordd/storage/store.h"
+#include "libcoord/files/durable.h"
 
 struct cell_path cell_file_path(const char *dir, const char *name)
 {
@@ -36,34 +35,20 @@ bool cell_file_read(const char *dir, const char *name, char line[CELL_FILE_BYTES
     return is_read;
 }
 
-static bool sync_directory(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool is_synced = fsync(fd) == 0;
-    (void)close(fd);
-    return is_synced;
-}
-
 /* An empty file gets mode 0644, because the server must be able to read what root wrote. */
 bool cell_file_write(const char *dir, const char *name, const char *text)
 {
-    struct cell_path draft = cell_file_path(dir, ".draft-XXXXXX");
-    int fd = mkostemp(draft.text, O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool is_written = (text[0] == '\0' ? fchmod(fd, 0644) == 0 : dprintf(fd, "%s\n", text) > 0) &&
-                      fsync(fd) == 0 && rename(draft.text, cell_file_path(dir, name).text) == 0;
-    if (!is_written)
-        (void)unlink(draft.text);
-    (void)close(fd);
-    return is_written && sync_directory(dir);
+    char line[CELL_FILE_BYTES + 1];
+    (void)snprintf(line, sizeof line, "%.*s\n", CELL_FILE_BYTES - 1, text);
+    const bool is_empty = text[0] == '\0';
+    return durable_write(cell_file_path(dir, name).text, is_empty ? 0644 : 0600,
+                         is_empty ? "" : line);
 }
 
 bool cell_file_delete(const char *dir, const char *name)
 {
-    return unlink(cell_file_path(dir, name).text) == 0 ? sync_directory(dir) : errno == ENOENT;
+    const struct cell_path path = cell_file_path(dir, name);
+    return unlink(path.text) == 0 ? durable_sync_name(AT_FDCWD, path.text) : errno == ENOENT;
 }
 
 enum cell_wish cell_wish_of(const char *dir)

@@ -27,6 +27,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/endpoints.h"
 #include "libcoord/base/units.h"
+#include "libcoord/files/durable.h"
 
 _Static_assert(DEV_PATH_BYTES_MAX >= PATH_MAX, "realpath writes as much");
 
@@ -119,28 +120,16 @@ static const struct dev_front http_front = {.name = "HTTP gateway",
 
 static int write_plan(const struct dev_cell *c, const char *path)
 {
-    char cell[2 * REPLICA_CELL_ID_BYTES + 1], fresh[FILE_NAME_BYTES_MAX + 8];
+    char cell[2 * REPLICA_CELL_ID_BYTES + 1], text[2 * SETTING_TEXT_BYTES_MAX];
+    const bool has_cells = c->cells[0] != '\0';
     hex_encode(c->id, sizeof c->id, cell);
-    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
-    FILE *file = fopen(fresh, "we");
-    if (file == NULL)
-        return complain_errno(fresh);
-    bool written =
-        fprintf(file,
-                "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
-                "cell = %s\nport = %u\nmembers = %" PRIu32 "\n",
-                cell, c->port, c->members_count) > 0;
-    if (c->memory)
-        written = fputs("memory = 1\n", file) >= 0 && written;
-    written = fputs(c->kind->plan_line, file) >= 0 && written;
-    if (c->cells[0] != '\0')
-        written = fprintf(file, "cells = %s\n", c->cells) > 0 && written;
-    written = fflush(file) == 0 && written;
-    written = fsync(fileno(file)) == 0 && written;
-    written = fclose(file) == 0 && written;
-    if (!written || rename(fresh, path) != 0)
-        return complain_errno(path);
-    return COORDD_EXIT_OK;
+    (void)snprintf(text, sizeof text,
+                   "# Written by `coordd dev`. The members are in the directories 1, 2, ...\n"
+                   "cell = %s\nport = %u\nmembers = %" PRIu32 "\n%s%s%s%s%s",
+                   cell, c->port, c->members_count, c->memory ? "memory = 1\n" : "",
+                   c->kind->plan_line, has_cells ? "cells = " : "", c->cells,
+                   has_cells ? "\n" : "");
+    return durable_write(path, 0600, text) ? COORDD_EXIT_OK : complain_errno(path);
 }
 
 static int read_plan(struct dev_cell *c, const char *path, bool *ret_found)

@@ -4,12 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <openssl/core_names.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/files/durable.h"
 #include "libcoord/files/text_file.h"
 
 void cert_explain(char why[CERT_WHY_BYTES], const char *format, ...)
@@ -35,18 +35,6 @@ bool cert_is_absent(const char *path)
     return lstat(path, &about) != 0 && errno == ENOENT;
 }
 
-/* Best effort: some file systems cannot sync a directory. */
-static void sync_parent(const char *path)
-{
-    char copy[PATH_MAX];
-    (void)snprintf(copy, sizeof copy, "%s", path);
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
-}
-
 bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
 {
     char path[PATH_MAX];
@@ -55,7 +43,7 @@ bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
     for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
         *slash = '\0';
         if (mkdir(path, 0700) == 0)
-            sync_parent(path);
+            (void)durable_sync_name(AT_FDCWD, path);
         else if (errno != EEXIST)
             return cert_fail(why, "cannot create %s: %s", path, strerror(errno));
     }
@@ -201,7 +189,7 @@ bool pem_write(struct pem_file *files, size_t count, char why[CERT_WHY_BYTES])
             (void)unlink(files[i].temporary);
     }
     for (size_t i = 0; ok && i < count; i++)
-        sync_parent(files[i].path);
+        (void)durable_sync_name(AT_FDCWD, files[i].path);
     return ok;
 }
 

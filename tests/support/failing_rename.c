@@ -17,8 +17,14 @@ static void count(void)
 
 __attribute__((visibility("default"))) int rename(const char *from, const char *to)
 {
-    count();
     return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+__attribute__((visibility("default"))) int renameat(int from_at, const char *from, int to_at,
+                                                    const char *to)
+{
+    count();
+    return renameat2(from_at, from, to_at, to, 0);
 }
 
 __attribute__((visibility("default"))) int rmdir(const char *path)

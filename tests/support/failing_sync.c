@@ -1,6 +1,7 @@
 /* failing_sync.c - a library to preload, under which one sync fails.
  *
  * COORD_FAILING_SYNC names a file whose one line is a part of a path, such as "log.db".
+ * A "$" stands for the end of the path, so that a directory can be named without its files.
  * When it is there, the next fsync or fdatasync of a file with that in its path fails with
  * EIO, and the file that asked for it is removed: the sync behind it works again, as it
  * does on a disk that lost what it could not write. Without such a file nothing changes. */
@@ -37,10 +38,10 @@ static bool is_to_fail(int fd)
     if (name == NULL || !read_wish(name, wish))
         return false;
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    ssize_t length = readlink(link, path, sizeof path - 1);
+    ssize_t length = readlink(link, path, sizeof path - sizeof "$");
     if (length <= 0)
         return false;
-    path[length] = '\0';
+    memcpy(path + length, "$", sizeof "$");
     /* Whoever removes it is the one that fails. */
     return strstr(path, wish) != NULL && unlink(name) == 0;
 }

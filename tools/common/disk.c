@@ -35,11 +35,6 @@ void disk_close(int fd)
     errno = error;
 }
 
-bool disk_sync(int directory)
-{
-    return fsync(directory) == 0 || errno == EINVAL; /* some network file systems cannot */
-}
-
 bool disk_exceeds(int fd, size_t bytes_max)
 {
     struct stat s;

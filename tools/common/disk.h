@@ -19,7 +19,6 @@ unsigned disk_type(struct place at);
 int disk_enter(struct place at);
 /* Accepts -1, and keeps errno. */
 void disk_close(int fd);
-bool disk_sync(int directory);
 /* Returns whether `fd` is a regular file that has more than bytes_max left to read. */
 bool disk_exceeds(int fd, size_t bytes_max);
 /* The content and a NUL, which the caller frees; NULL with EFBIG above bytes_max. */

@@ -4,6 +4,7 @@
 #include "coordd/byzantine/host/recover.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "coordd/state/byzantine/links.h"
 #include "coordd/storage/backup_writer.h"
 #include "libcoord/base/check.h"
+#include "libcoord/files/durable.h"
 
 #define FILE_NAME "recovered.backup"
 
@@ -134,9 +136,9 @@ static int save(struct rescue *r, const char *dir)
     (void)snprintf(path, sizeof path, "%s/" FILE_NAME, dir);
     (void)snprintf(partial, sizeof partial, "%s.partial", path);
     (void)unlink(partial);
-    const char *why = !write_file(r, partial)      ? r->why
-                      : rename(partial, path) != 0 ? strerror(errno)
-                                                   : NULL;
+    const char *why = !write_file(r, partial)                    ? r->why
+                      : !durable_rename(AT_FDCWD, partial, path) ? strerror(errno)
+                                                                 : NULL;
     if (why != NULL) {
         (void)unlink(partial);
         return say_error(COORDD_EXIT_OTHER, "%s: %s", path, why);

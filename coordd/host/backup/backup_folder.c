@@ -15,6 +15,7 @@
 
 #include "coordd/contract/cell_config.h"
 #include "coordd/storage/access.h"
+#include "libcoord/files/durable.h"
 
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
 
@@ -121,26 +122,11 @@ static bool survey(const struct backup_folder *f, time_t reference, struct backu
     return true;
 }
 
-/* Syncs the folder. Unlike the storage's directory_sync, the watchdog does not see this call. */
-static bool sync_folder(const char *dir, char *why)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    /* Some network file systems cannot sync a directory. */
-    bool ok = (fd >= 0 && (fsync(fd) == 0 || errno == EINVAL)) || failed("sync", dir, why);
-
-    if (fd >= 0)
-        (void)close(fd);
-    return ok;
-}
-
 bool backup_folder_create(const struct backup_folder *f, char *why)
 {
-    char parent[BACKUP_PATH_BYTES];
-
     if (mkdir(f->dir, 0700) != 0)
         return errno == EEXIST || failed("create", f->dir, why);
-    (void)snprintf(parent, sizeof parent, "%s/..", f->dir);
-    return sync_folder(parent, why);
+    return durable_sync_name(AT_FDCWD, f->dir) || failed("sync the parent of", f->dir, why);
 }
 
 void backup_folder_restrict(const struct backup_folder *f,
@@ -171,7 +157,7 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
                            char path[BACKUP_PATH_BYTES], char *why)
 {
     path_of(f, (time_t)(time_ms / 1000), path);
-    return rename(f->partial, path) == 0 ? sync_folder(f->dir, why) : failed("create", path, why);
+    return durable_rename(AT_FDCWD, f->partial, path) || failed("create", path, why);
 }
 
 /* Returns the time of the backup to delete next. The first file dated in the future counts as being

@@ -105,6 +105,16 @@ class Backups(unittest.TestCase):
         line, = re.findall(r"epoch .* fingerprint \w{32}", said)
         self.assertIn(line, cell.run([cell.COORDD, "verify", f"{survivor}/recovered.backup"]).stdout)
 
+    def test_recover_is_not_done_before_the_name_of_its_backup_is_synced(self):
+        self.attempt("unsynced", self.file, self.epoch)
+        survivor, wish = os.path.join(self.cell.top, "unsynced"), pathlib.Path(self.cell.top, "wish")
+        wish.write_text(os.path.realpath(survivor) + "$")
+        failing = {"LD_PRELOAD": os.path.join(cell.HELPERS, "failing-sync.so"), "COORD_FAILING_SYNC": str(wish),
+                   "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        done = cell.run([cell.COORDD, "recover", "--force", "--dir", survivor], env=os.environ | failing)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("recovered.backup: Input/output error", done.stderr)
+
     def test_members_of_two_epochs_name_the_remedy(self):
         new = Restored(self.file, self.epoch, epochs={2: self.epoch + 1})
         self.addCleanup(new.close)

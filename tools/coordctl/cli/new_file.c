@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/files/durable.h"
 #include "libcoord/system/ending.h"
 #include "tools/common/memory.h"
 #include "tools/common/stream.h"
@@ -57,7 +58,7 @@ static int create_temporary(struct new_file *f, const char *directory)
 int new_file_begin(struct new_file *f, const char *name)
 {
     struct stat found;
-    *f = (struct new_file){.fd = -1, .directory_fd = -1, .stream = -1};
+    *f = (struct new_file){.fd = -1, .stream = -1};
     if (stream_is_named(name)) {
         f->fd = stream_open_output(name);
         return f->fd < 0 ? errno : 0;
@@ -67,8 +68,8 @@ int new_file_begin(struct new_file *f, const char *name)
     f->path = stream_follow_links(name);
     char *copy = memory_join(f->path, "", "");
     const char *directory = dirname(copy);
-    f->directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int error = f->directory_fd < 0 ? errno : create_temporary(f, directory);
+    /* The commit must be able to open the directory, in order to sync it. */
+    int error = access(directory, R_OK) != 0 ? errno : create_temporary(f, directory);
     free(copy);
     return error;
 }
@@ -108,26 +109,18 @@ static int pass_on(struct new_file *f)
     return error;
 }
 
-/* Pipes and most devices cannot sync, nor can directories of some network file systems. */
-static int sync_if_possible(int fd)
-{
-    return fsync(fd) == 0 || errno == EINVAL ? 0 : errno;
-}
-
 int new_file_commit(struct new_file *f)
 {
     if (f->path == NULL) {
         int error = f->stream >= 0 ? pass_on(f) : 0;
-        return error != 0 ? error : sync_if_possible(f->fd);
+        return error != 0 || durable_sync(f->fd) ? error : errno;
     }
-    if (fsync(f->fd) != 0 || rename(temporary, f->path) != 0)
-        return errno;
-    return sync_if_possible(f->directory_fd);
+    return fsync(f->fd) == 0 && durable_rename(AT_FDCWD, temporary, f->path) ? 0 : errno;
 }
 
 void new_file_release(struct new_file *f)
 {
-    const int fds[] = {f->fd, f->directory_fd, f->stream};
+    const int fds[] = {f->fd, f->stream};
     if (f->path != NULL && f->fd >= 0)
         (void)unlink(temporary);
     for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++)

@@ -12,7 +12,7 @@
 
 struct new_file {
     char *path; /* owned; symbolic links are resolved; NULL for a stream */
-    int fd, directory_fd;
+    int fd;
     int stream; /* gets the content of `fd` at the commit; or -1 */
 };
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "coordd/settings/config_text.h"
@@ -17,7 +18,7 @@
 #include "libcoord/base/cell_name.h"
 #include "libcoord/base/check.h"
 #include "libcoord/cert/store.h"
-#include "tools/common/disk.h"
+#include "libcoord/files/durable.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
@@ -76,24 +77,14 @@ static int read_settings(const char *folder, char **ret)
     return e == ERR_OK || e == ERR_NO_NODE ? EXIT_DONE : complain(EXIT_REFUSED, "%s", why);
 }
 
-static bool sync_folder(const char *folder)
-{
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool is_synced = fd >= 0 && disk_sync(fd);
-    disk_close(fd);
-    return is_synced;
-}
-
 static int write_settings(const char *folder, const char *text)
 {
-    char *path = memory_join(folder, FILE_NAME, ""), *next = memory_join(folder, "/.new", "");
-    FILE *file = fopen(next, "we");
-    bool written = file != NULL && fputs(text, file) >= 0 && fflush(file) == 0 &&
-                   fsync(fileno(file)) == 0 && rename(next, path) == 0 && sync_folder(folder);
-    int code = written ? EXIT_DONE : complain(EXIT_REFUSED, "%s: %s", path, strerror(errno));
-    if (file != NULL)
-        (void)fclose(file);
-    free(next);
+    char *path = memory_join(folder, FILE_NAME, "");
+    const mode_t mask = umask(0);
+    (void)umask(mask);
+    int code = durable_write(path, DEFFILEMODE & ~mask, text)
+                   ? EXIT_DONE
+                   : complain(EXIT_REFUSED, "%s: %s", path, strerror(errno));
     free(path);
     return code;
 }

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/files/durable.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/units.h"
@@ -96,8 +97,7 @@ static bool write_manifest(const struct folder *f, const struct tree *also, uint
     print_names(out, &f->wanted, "");
     print_names(out, also, "");
     bool ok = (fclose(out) == 0 && disk_create(draft, old, NULL, text, length) &&
-               renameat(f->directory, NEW_MANIFEST, f->directory, MANIFEST) == 0 &&
-               disk_sync(f->directory)) ||
+               durable_rename(f->directory, NEW_MANIFEST, MANIFEST)) ||
               problem_errno(why, "write", MANIFEST);
     disk_remove_all(draft);
     free(text);
@@ -231,7 +231,7 @@ static bool commit(const struct tree *wanted, const struct tree *listed, int dir
         const struct place at = {directory, listed->children[i].name};
         ok = tree_find(wanted, at.name) != NULL || delete_listed(&listed->children[i], at, why);
     }
-    return ok && (disk_sync(directory) || problem_errno(why, "sync", "the folder"));
+    return ok && (durable_sync(directory) || problem_errno(why, "sync", "the folder"));
 }
 
 bool folder_commit(struct folder *f, bool differs, uint64_t revision, struct problem *why)

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "libcoord/files/durable.h"
 #include "tools/common/disk.h"
 #include "tools/coordctl/render/folder.h"
 
@@ -45,7 +46,7 @@ static bool write_new(const struct folder *f, const struct tree *wanted, struct 
         return problem_errno(why, "create", old.path);
     int below = disk_enter(old.at), staged = disk_enter(draft);
     bool ok = write_children(f, wanted, below, old.path, staged, why) &&
-              (disk_sync(staged) || problem_errno(why, "sync", old.path));
+              (durable_sync(staged) || problem_errno(why, "sync", old.path));
     disk_close(below);
     disk_close(staged);
     return ok;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "libcoord/base/hash.h"
+#include "libcoord/files/durable.h"
 #include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/stream.h"
@@ -142,7 +143,7 @@ static bool create_marker(const struct target *t, const struct site *s, struct p
 {
     const struct place marker = {s->directory, s->marker};
     return !reloads(t) || disk_type(marker) != 0 ||
-           (disk_create(marker, marker, NULL, "", 0) && disk_sync(s->directory)) ||
+           (disk_create(marker, marker, NULL, "", 0) && durable_sync(s->directory)) ||
            problem_errno(why, "create", s->marker);
 }
 
@@ -171,7 +172,7 @@ static bool install_file(struct target *t, const struct site *s, const struct tr
     if (!run(t, s, node, revision, why) || !create_marker(t, s, why))
         return false;
     if (renameat(s->directory, s->draft, s->directory, s->name) == 0)
-        return disk_sync(s->directory) || problem_errno(why, "sync", s->directory_path);
+        return durable_sync(s->directory) || problem_errno(why, "sync", s->directory_path);
     if (errno == EBUSY)
         problem_set(why, "cannot replace %s: it is a mount point; mount its directory instead",
                     s->name);
