@@ -59,8 +59,9 @@ class Leavers(Case):
             is_answered = select.select([request.link.sock], [], [], 0)[0]
             request.link.close()
             network.late = 0
-            if not is_answered:  # else this test was too slow to leave before the answer
-                cell.until(lambda: holders() == [], 20, "the gateway gives the lock back")
+            if is_answered:
+                self.skipTest("this machine was too slow to leave before the answer")
+            cell.until(lambda: holders() == [], 20, "the gateway gives the lock back")
 
     def test_a_client_that_only_ends_its_sending_side_gets_its_answer(self):
         for route, body, status in (("locks", {"path": "/half/claim"}, 200), ("locks", {"path": "/half/claim"}, 202),
