@@ -1,4 +1,4 @@
-/* shell.h - the interactive shell, and scripts. See docs/use/shell.md. */
+/* shell.h - the interactive shell, and scripts. See docs/reference/shell.md. */
 #ifndef COORDCTL_SHELL_SHELL_H
 #define COORDCTL_SHELL_SHELL_H
 
