@@ -1,4 +1,4 @@
-/* model_semaphore.c - the semaphore of paths.h, as SM1 to SM11 of docs/semantics.md promise it.
+/* model_semaphore.c - the semaphore of paths.h, as SM1 to SM10 of docs/semantics.md promise it.
  *
  * The gate has one queue in the order of arrival. Only its first entry gets a permit, and only a
  * stop passes a waiter. A server that grants anything else disagrees with the model. */

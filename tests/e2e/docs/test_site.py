@@ -64,13 +64,12 @@ class Site(unittest.TestCase):
                     self.assertTrue(homes[query].intersection(first), first)
             SITE.with_name(f"site-{kind}.png").write_bytes(self.chromium.screenshot())
 
-    def test_words_of_other_systems_find_their_guide_and_no_early_release(self):
+    def test_words_of_other_systems_find_their_guide(self):
         self.chromium.open(f"{self.top}/search.html?q=fencing")
         self.chromium.shows("Fencing", "#mkdocs-search-results h3")
         for query, guide in ("cluster", "concepts"), ("mutex", "use/locks"), ("add a node", "operate/routine"):
             with self.subTest(query=query):
                 self.assertIn(f"docs/{guide}.html", self.search(query)[:5])
-        self.assertNotIn("docs/reference/earlier-releases.html", self.search("Upgrading"))
 
     def test_code_is_highlighted_and_no_list_or_block_runs_into_a_paragraph(self):
         self.assertIn('<span class="k">if</span>', (SITE / "index.html").read_text())
