@@ -4,8 +4,8 @@
  *   (of a wrong state: wrong_at (8), trusted_mask (4))
  *   barrier (8)
  *
- * All numbers are little-endian. Release 0.1.0 refuses a checkpoint whose metadata is longer than
- * the fields that it knows. So the fields from `barrier` on are stored and sent separately, and
+ * All numbers are little-endian. The first format of a checkpoint has no room for more
+ * metadata. So the fields from `barrier` on are stored and sent separately, and
  * checkpoint_about_first() returns their offset. A later program may append fields, which this one
  * ignores. Pure. */
 #ifndef COORD_CONTRACT_CHECKPOINT_ABOUT_H

@@ -445,8 +445,7 @@ static void send_to(struct replica *r, uint32_t member, const struct message *m)
     e->bytes = peer_encode(&r->config, m);
 }
 
-/* Nobody leads after the verdict, so a member that missed the entry would never get it. Release
- * 0.1 ignores the message: it has no point at that slot. */
+/* Nobody leads after the verdict, so a member that missed the entry would never get it. */
 static void tell_verdict(struct replica *r)
 {
     struct divergence *d = &r->divergence;

@@ -6,8 +6,8 @@
 #include "coordd/storage/checkpoint_internal.h"
 #include "libcoord/base/hash.h"
 
-/* The table for the metadata that release 0.1.0 does not know. That release never updates it, so
- * `slot` shows whether the row belongs to the current checkpoint. */
+/* The table for the metadata that the first format lacks. Writers of that format leave it as it is,
+ * so `slot` shows whether the row belongs to the current checkpoint. */
 static const char LATER_SCHEMA[] =
     "CREATE TABLE IF NOT EXISTS later (one INTEGER PRIMARY KEY CHECK (one = 1),"
     " slot INTEGER NOT NULL, about BLOB NOT NULL, checksum INTEGER NOT NULL);";
