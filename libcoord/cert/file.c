@@ -4,11 +4,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <openssl/core_names.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "libcoord/files/durable.h"
+#include "libcoord/files/text_file.h"
 
 void cert_explain(char why[CERT_WHY_BYTES], const char *format, ...)
 {
@@ -33,18 +35,6 @@ bool cert_is_absent(const char *path)
     return lstat(path, &about) != 0 && errno == ENOENT;
 }
 
-/* Best effort: some file systems cannot sync a directory. */
-static void sync_parent(const char *path)
-{
-    char copy[PATH_MAX];
-    (void)snprintf(copy, sizeof copy, "%s", path);
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
-}
-
 bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
 {
     char path[PATH_MAX];
@@ -53,7 +43,7 @@ bool cert_make_folder(const char *folder, char why[CERT_WHY_BYTES])
     for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
         *slash = '\0';
         if (mkdir(path, 0700) == 0)
-            sync_parent(path);
+            (void)durable_sync_name(AT_FDCWD, path);
         else if (errno != EEXIST)
             return cert_fail(why, "cannot create %s: %s", path, strerror(errno));
     }
@@ -68,9 +58,8 @@ FILE *pem_open(const char *path, char why[CERT_WHY_BYTES])
     if (file == NULL)
         cert_explain(why, "cannot read %s: %s", path,
                      special ? "not a regular file" : strerror(errno));
-    char mark[2];
-    if (file != NULL && pread(fileno(file), mark, 2, 0) == 2 && memcmp(mark, "\xff\xfe", 2) == 0) {
-        cert_explain(why, "%s is in UTF-16; save it as ASCII or UTF-8", path);
+    if (file != NULL && text_file_begins_wide(fileno(file))) {
+        cert_explain(why, "%s " TEXT_FILE_ERROR, path);
         (void)fclose(file);
         return NULL;
     }
@@ -200,7 +189,7 @@ bool pem_write(struct pem_file *files, size_t count, char why[CERT_WHY_BYTES])
             (void)unlink(files[i].temporary);
     }
     for (size_t i = 0; ok && i < count; i++)
-        sync_parent(files[i].path);
+        (void)durable_sync_name(AT_FDCWD, files[i].path);
     return ok;
 }
 
