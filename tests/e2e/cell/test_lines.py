@@ -24,7 +24,7 @@ class Lines(unittest.TestCase):
         ).returncode:
             self.skipTest("the kernel has no tbf")
         own = lines.PlacedCell(places)
-        own.options = cell.STEADY
+        own.options += cell.STEADY
         self.enterContext(own).ok("put", "/config", "first")
         return own
 

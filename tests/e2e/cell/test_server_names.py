@@ -53,7 +53,7 @@ class Names(unittest.TestCase):
         self.wait_for(self.beta, "link peer=1 state=up")
 
     def expect_failure(self, status, text):
-        done = cell.run([cell.COORDD, "serve", "--dir", self.alpha.directory], 10)
+        done = cell.run([cell.COORDD, "serve", "--dir", self.alpha.directory, "--tls", "off"], 10)
         self.assertEqual(done.returncode, status, done)
         self.assertIn(text, done.stderr)
 
@@ -131,7 +131,7 @@ class Names(unittest.TestCase):
         self.hosts.write_text("192.0.2.1 alpha\n192.0.2.2 alpha\n")
         self.expect_failure(NO_ADDRESS, "no interface")
         self.add_address("192.0.2.1/32")
-        self.alpha.start()
+        self.alpha.start("--tls", "off")
         self.wait_for(self.alpha, f"absent=192.0.2.2:{PORT}")
         self.add_address("192.0.2.2/32")
         socket.create_connection(("192.0.2.2", PORT), 30).close()

@@ -28,6 +28,7 @@ class Teams(hosts.Hosts):
             self.wait_tolerates(1)
         self.on_each("abc", self.documented("A cell for each team on the same five machines", "console"))
         self.follow("Found it")
+        self.sh("coordctl --cell search backup search.backup")
         self.on_each("bc", "coordd cell remove --dir /var/lib/coord/cells/search")
         self.follow("Restoring one cell")
         self.on_each("bc", "coordd cell start --dir /var/lib/coord/cells/search")

@@ -58,7 +58,7 @@ class Settings(hosts.Hosts):
 
     def test_setup_and_the_check_refuse_what_the_server_refuses(self):
         handed_out = (self.folder / "prod/member-3/coordd.conf").read_text()
-        for line, said in (("lease_ms = soon", ":9: lease_ms: expected a number"), ("leese_ms = 500", "unknown key"),
+        for line, said in (("lease_ms = soon", ":10: lease_ms: expected a number"), ("leese_ms = 500", "unknown key"),
                            ("tls = off", "given twice"), ("id = 1", "give --seat instead"), ("memory = 1", "could not begin"),
                            ("audit = some", "expected admin or all"), ("tls_members = x", "expected ID=DNS-NAME"),
                            ("members = 1=x:1", "members"), ("SEAT=2", "(?i)seat"),

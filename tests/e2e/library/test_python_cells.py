@@ -38,7 +38,7 @@ class OtherCells(unittest.TestCase):
         own.init()
         certs = secure.Certs(own.top)
         operator, alice = str(certs.dir / "member-1"), str(certs.user("alice"))
-        own.options += (*secure.REQUIRE, "--tls-dir", operator)
+        own.options += (*secure.REQUIRE, "--tls-dir", operator, "--first-admin", "alice")
         for part in own:
             part.more_environment = {"COORD_TLS": operator}
         own.start()

@@ -103,6 +103,7 @@ class Reports(Case):
     def test_access_lists_hide_the_name_from_other_users(self):
         payments, other = self.user("payments", (-397, 3)), self.user("other", (-1, 90))
         self.hold(payments)
+        self.cell.ok("acl", "set", "/", "known=write", "other=admin")
         self.reports("payments", "--tls-dir", other)
         self.cell.ok("acl", "set", "/", "known=write")
         self.assertIsNone(self.first("--tls-dir", other))

@@ -15,7 +15,9 @@ REMEDY = "`tls = require`.*`tls = off`"
 
 
 def snapshot(folder):
-    return {p: (p.stat().st_mtime_ns, p.stat().st_size) for p in [folder, *folder.rglob("*")]} if folder.exists() else {}
+    return (
+        {p: (p.stat().st_mtime_ns, p.stat().st_size) for p in [folder, *folder.rglob("*")]} if folder.exists() else {}
+    )
 
 
 class Case(unittest.TestCase):

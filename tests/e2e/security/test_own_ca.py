@@ -20,7 +20,7 @@ class OwnCa(unittest.TestCase):
         self.own.init()
 
     def serve(self, folder: pathlib.Path) -> None:
-        self.server.start(*REQUIRE, "--tls-dir", str(folder))
+        self.server.start(*REQUIRE, "--tls-dir", str(folder), "--first-admin", "known")
         self.server.wait_started()
 
     def complaint(self, folder: pathlib.Path) -> str:

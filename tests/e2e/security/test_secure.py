@@ -12,7 +12,7 @@ from support.secure import REQUIRE, Certs, Secured, openssl
 
 
 def answer_to_plain(port: int) -> str:
-    """A mapped address avoids the UNIX socket, where this user is an operator."""
+    """A mapped address avoids the UNIX socket, where this user can be an operator."""
     return str(cell.run([cell.COORDCTL, "--endpoints", f"[::ffff:127.0.0.1]:{port}", "--deadline", "1s",
                          "stat", "/"]).stderr)
 
@@ -52,7 +52,7 @@ class Closed(unittest.TestCase):
 
     def test_first_mistakes_are_answered_with_the_remedy(self) -> None:
         alice = self.certs.user("alice")
-        self.assertIn("set COORD_TLS to a member's folder",
+        self.assertIn("this needs admin (list of /)",
                       self.own.ctl(f"--tls-dir={alice}", "acl", "set", "/", "alice=admin").stderr)
         for joined in "a=read,b=write", "a=admin b=none":
             done = self.own.ctl("acl", "set", "/", joined)
@@ -131,8 +131,9 @@ class Closed(unittest.TestCase):
 
     def test_a_member_is_replaced_and_makes_a_backup(self) -> None:
         self.certs.ok("member", "2")
-        self.own.tls = str(self.certs.dir / "member-2")
-        self.own.options = (*REQUIRE, "--tls-dir", self.own.tls)
+        self.own.ok("acl", "set", "/", "alice=admin")
+        self.own.tls = str(self.certs.user("alice"))
+        self.own.options = (*REQUIRE, "--tls-dir", str(self.certs.dir / "member-2"))
         self.own.replace(self.server)
         self.own.ok("backup", self.own.top + "/backup")
         self.assertEqual(cell.run([cell.COORDD, "verify", self.own.top + "/backup"]).returncode, 0)

@@ -100,12 +100,12 @@ class Three(unittest.TestCase):
         log = pathlib.Path(server.directory, "audit.log")
         cell.until(lambda: log.exists() and "unsupported protocol" in log.read_text("utf-8"), 10, "audited")
 
-    def test_the_unix_socket_serves_only_who_names_it(self) -> None:
+    def test_the_unix_socket_wants_a_certificate_too(self) -> None:
         done = cell.run([cell.COORDCTL, "--endpoints", self.own.endpoints, "status"])
         self.assertIn(WANTS_TLS, done.stderr)
         self.assertIn("cannot connect to the cell", done.stderr)
         local = f"unix-abstract:coord-127.0.0.1-{self.own.followers()[0].port}"
-        self.assertIn("member:", cell.run([cell.COORDCTL, "--endpoints", local, "session", "ls"]).stdout)
+        self.assertIn(WANTS_TLS, cell.run([cell.COORDCTL, "--endpoints", local, "session", "ls"]).stderr)
 
     def test_a_silent_peer_is_noticed_and_linked_again(self) -> None:
         silent, dialler = self.own.servers[0], self.own.servers[2]
@@ -186,6 +186,7 @@ class One(unittest.TestCase):
         self.own.ok("put", "/kept", "x")
         self.own.ok("backup", backup)
         self.own.certs.ok("member", "2")
+        self.own.tls = str(self.own.certs.dir / "member-2")
         for command in ("recover", "--force"), ("restore", "--first", backup):
             self.server.stop()
             if command[0] == "restore":
