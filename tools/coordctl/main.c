@@ -23,6 +23,7 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/cli/usage.h"
+#include "tools/coordctl/commands/health/runner.h"
 #include "tools/coordctl/shell/shell.h"
 
 static int locate_cell(const struct command *c, struct arguments *a)
@@ -153,6 +154,7 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
 int main(int argc, char **argv)
 {
     coord_guardian_main(argc, argv);
+    runner_main(argc, argv);
     ending_prepare();
     if (argc > 2 && strcmp(argv[1], "__complete") == 0)
         return complete_main(argc - 2, argv + 2);

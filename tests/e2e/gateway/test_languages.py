@@ -20,8 +20,9 @@ class Page(manual.Page):
         self.follow("Configuration and watches")
         self.follow("Kept locks")
         self.assertEqual(self.cell.json("locks", "/")["locks"], [])
-        self.follow("Register a service")
-        self.assertTrue(self.cell.json("stat", "/services/api/one")["transient"])
+        with self.cell.begin("register", "/services/api/one", "10.0.0.7:8080"):
+            cell.until(lambda: self.cell.ctl("get", "/services/api/one").returncode == 0, 10, "it is registered")
+            self.assertIn('"held":false', self.follow("Service discovery"))
 
 
 @cell.full_only

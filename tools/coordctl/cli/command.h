@@ -18,6 +18,7 @@ enum exit_code {
     EXIT_NOT_SERVING = 70,  /* status: servers answer, but nobody leads */
     EXIT_NOT_ACQUIRED = 75, /* the lock or leadership was not to be had */
     EXIT_LOST = 76,         /* it was lost while we ran */
+    EXIT_UNHEALTHY = 77,    /* elect: the leader has resigned, because its check kept failing */
 };
 
 /* How the shell treats a command. */

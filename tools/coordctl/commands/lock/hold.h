@@ -34,6 +34,8 @@ struct holding {
 int hold_run(struct cell *cell, const struct arguments *a, const struct holding *holding);
 /* Only the first part of hold_run. EXIT_DONE: it is held. */
 int hold_acquire(struct cell *cell, const struct arguments *a, const struct holding *holding);
+/* The rest of hold_run. */
+int hold_keep(struct cell *cell, const struct arguments *a, const struct holding *holding);
 
 /* What the command line says about the lock. */
 coord_lock_options hold_options(const struct arguments *a);
