@@ -176,6 +176,8 @@ class Register(health.Case):
     def test_it_registers_again_after_a_restore(self):
         self.cell.ok("backup", str(self.folder / "backup"))
         self.registered(*SERVICE)
+        watch = self.begin("watch", "--value", PATH)
+        watch.line()
         (server,) = self.cell.servers
         server.kill()
         shutil.rmtree(server.directory)
@@ -197,6 +199,7 @@ class Register(health.Case):
         self.cell.start()
         self.await_value(PATH, "here")
         self.assertTrue(cell.is_alive(int(self.lines("pid")[0])))
+        cell.until(lambda: "resync" in watch.said() and watch.lines()[-1].endswith("here"), 10, "the watch goes on")
 
     def test_the_command_starts_and_stops_without_a_cell(self):
         self.cell.kill_all()

@@ -339,11 +339,10 @@ class LosingTheCell(unittest.TestCase):
 
     def test_who_slept_through_his_lease_says_that_it_is_lost(self):
         with cell.Cell(members=3, options=cell.STEADY) as own:
-            commands = (["create", "-e", "--ttl", "2s", "/e"], ["watch", "--ttl", "2s", "/e"],
-                        ["lock", "--ttl", "2s", "/l"],
+            commands = (["create", "-e", "--ttl", "2s", "/e"], ["lock", "--ttl", "2s", "/l"],
                         ["elect", "--ttl", "2s", "/v", "--value", "v", "--", "sleep", "300"])
             sleepers = [self.enterContext(own.begin(*c)) for c in commands]
-            for running in sleepers[:3]:
+            for running in sleepers[:2]:
                 running.line()
             cell.until(lambda: own.ctl("leader", "/v").returncode == 0, 10, "elected")
             for running in sleepers:

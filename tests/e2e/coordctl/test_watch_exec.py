@@ -154,7 +154,10 @@ class Outages(Watching):
         (session,) = [s for s in self.cell.json("session", "ls")["sessions"] if s["pid"] == running.process.pid]
         self.cell.ok("session", "kill", str(session["session"]))
         self.gate.touch()
-        self.assertEqual((running.wait(), running.lines()), (76, ["present /app 1 blue", "content /app 1 red"]))
+        running.line(3)
+        self.assertEqual(
+            running.lines(), ["present /app 1 blue", "content /app 1 red", "resync /app 1 red", "present /app 1 red"]
+        )
         self.assertIn("/app/unread: CMD is not run for the lock-held event", running.complained())
 
 

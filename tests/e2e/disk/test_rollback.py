@@ -10,7 +10,6 @@ from support.cell import until
 
 CORRUPT = 13
 HALTED = 19
-LOST = 76
 
 
 def positions(server):
@@ -144,7 +143,8 @@ class OnlyMember(unittest.TestCase):
         shutil.rmtree(self.server.directory)
         os.rename(self.snapshot, self.server.directory)
         self.server.start(*self.cell.options)
-        self.assertEqual(watch.wait(10), LOST)
+        self.assertEqual([watch.line(number).split()[0] for number in (4, 5)], ["resync", "absent"])
+        self.assertIn("the session expired", watch.complained())
         self.cell.wait_ready()
 
     def test_a_missing_or_damaged_state_ends_the_server(self):

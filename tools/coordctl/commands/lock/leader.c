@@ -8,6 +8,7 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/renew.h"
 #include "tools/coordctl/cli/signals.h"
 
 static const struct option_row option_follow = {.name = "follow",
@@ -69,6 +70,8 @@ struct follower {
     const struct arguments *a;
     pthread_mutex_t mutex;
     bool broken;
+    bool is_renewed; /* the next report is the first of a new session */
+    char *last;      /* owned; the sequencer of the last report, or NULL for nobody */
 };
 
 static void print_leader(const struct arguments *a, const coord_leadership *l)
@@ -90,6 +93,17 @@ static void print_leader(const struct arguments *a, const coord_leadership *l)
     putchar('\n');
 }
 
+/* Others may have led between two sessions, unless the same leader still leads. */
+static void report(struct follower *f, coord_leadership l)
+{
+    bool is_same = f->last != NULL && l.sequencer != NULL && strcmp(f->last, l.sequencer) == 0;
+    l.missed |= f->is_renewed && !is_same;
+    f->is_renewed = false;
+    free(f->last);
+    f->last = l.sequencer != NULL ? memory_join(l.sequencer, "", "") : NULL;
+    print_leader(f->a, &l);
+}
+
 static void on_leader(void *context, const coord_leadership *l)
 {
     struct follower *f = context;
@@ -99,7 +113,7 @@ static void on_leader(void *context, const coord_leadership *l)
             "%s: permission denied: an access list has changed; stopped following the election",
             f->a->operands[0]);
     else
-        print_leader(f->a, l);
+        report(f, *l);
     f->broken |= !output_flush() || l->denied;
     bool broken = f->broken;
     pthread_mutex_unlock(&f->mutex);
@@ -116,8 +130,7 @@ static int follow(struct cell *cell, struct follower *f)
         if (broken)
             return EXIT_REFUSED;
         if (atomic_load(&cell->session_lost))
-            return text_fail(EXIT_LOST, "%s: the session expired; stopped following the election",
-                             f->a->operands[0]);
+            return RENEW_WANTED;
         if (signals_is_end(signals_wait(-1)))
             return EXIT_DONE;
     }
@@ -140,17 +153,30 @@ static coord_error tell_nobody_first(struct cell *cell, const struct arguments *
     return COORD_OK;
 }
 
+static int follow_in_session(struct cell *cell, struct follower *f, bool is_renewed)
+{
+    const char *path = f->a->operands[0];
+    coord_observer *observer = NULL;
+    f->is_renewed = is_renewed;
+    coord_error error = tell_nobody_first(cell, f->a, f);
+    if (error == COORD_OK)
+        error = coord_observe(cell->session, path, on_leader, f, f->a->deadline_ms, &observer);
+    if (error != COORD_OK)
+        return is_renewed ? renew_or_refuse(cell, path, error, coord_error_detail())
+                          : cell_refused(cell, path, error);
+    int code = follow(cell, f);
+    coord_observe_close(observer);
+    return code;
+}
+
 static int show_all(struct cell *cell, const struct arguments *a)
 {
-    const char *path = a->operands[0];
     struct follower f = {.a = a};
-    coord_observer *observer = NULL;
     pthread_mutex_init(&f.mutex, NULL);
-    coord_error error = tell_nobody_first(cell, a, &f);
-    if (error == COORD_OK)
-        error = coord_observe(cell->session, path, on_leader, &f, a->deadline_ms, &observer);
-    int code = error == COORD_OK ? follow(cell, &f) : cell_refused(cell, path, error);
-    coord_observe_close(observer);
+    int code = follow_in_session(cell, &f, false);
+    while (code == RENEW_WANTED)
+        code = renew_session(cell, a->operands[0]) ? follow_in_session(cell, &f, true) : EXIT_DONE;
+    free(f.last);
     pthread_mutex_destroy(&f.mutex);
     return code;
 }
@@ -170,7 +196,8 @@ static const struct command rows[] = {
     {.name = "leader",
      .summary = "show the value and sequencer of an election's leader",
      .details = "Exits with 1 if there is no leader. With --follow, prints one line for the\n"
-                "current leader and one for each change, until INT or TERM.\n",
+                "current leader and one for each change, until INT or TERM. If its session\n"
+                "expires, it goes on in a new one, and first prints the current leader again.\n",
      .example = "leader /app/leader -o raw",
      .form = {.operands = "PATH",
               .operands_min = 1,

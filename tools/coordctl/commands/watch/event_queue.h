@@ -14,6 +14,7 @@ enum { EVENT_QUEUE_WAIT_COUNT = 256, EVENT_QUEUE_COUNT_MAX = 2048 };
 
 struct record {
     coord_event_kind kind; /* 0: the present state */
+    bool is_resync;        /* of a present state: CMD gets it as a resync event */
     uint64_t revision;
     bool exists; /* `stat` is valid */
     coord_stat stat;

@@ -325,7 +325,7 @@ void node_states_free(struct node_states *s)
         if (r->path != NULL)
             coord_cancel(s->cell->session, r);
         while (r->path != NULL && !atomic_load(&r->is_answered))
-            (void)signals_wait(-1);
+            signals_sleep(1); /* the watch may go on, so a signal must stay pending */
         reading_release(r);
     }
     forget_all(s);

@@ -4,6 +4,7 @@
 #include "tools/coordctl/commands/watch/watcher.h"
 
 #include <inttypes.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/event_run.h"
 #include "tools/coordctl/cli/output.h"
+#include "tools/coordctl/cli/renew.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/watch/event_queue.h"
 #include "tools/coordctl/commands/watch/node_states.h"
@@ -31,6 +33,8 @@ struct watcher {
 
 static const char *kind_word(const struct record *r, bool exists)
 {
+    if (r->is_resync)
+        return event_word(COORD_EVENT_RESYNC);
     if (event_word(r->kind) != NULL)
         return event_word(r->kind);
     return exists ? "present" : "absent";
@@ -64,8 +68,8 @@ static void print_line(const struct record *r)
     putchar('\n');
 }
 
-/* CMD cannot be given the node's state. follow() ends the watch if the session has expired, or if
- * the watched node itself is unreadable. */
+/* CMD cannot be given the node's state. follow() notices if the session has expired, or if the
+ * watched node itself is unreadable. */
 static int leave_out(const struct record *r, coord_error error)
 {
     text_message("%s: CMD is not run for the %s event of revision %" PRIu64 ": %s", r->path,
@@ -172,8 +176,7 @@ static int follow(struct cell *cell, const struct arguments *a, struct watcher *
         if (watcher_pending(w) > 0)
             continue;
         if (atomic_load(&cell->session_lost))
-            return text_fail(EXIT_LOST, "%s: the session expired; the watch has ended",
-                             a->operands[0]);
+            return RENEW_WANTED;
         if (w->resynced && has_lost_right(cell, w))
             return cell_refused(cell, a->operands[0], COORD_ERR_PERMISSION);
         w->told = signals_is_end(signals_wait(w->resynced ? 0 : -1));
@@ -228,7 +231,90 @@ static int watch(struct cell *cell, const struct arguments *a, struct watcher *w
     return option_number(a, &option_from) == 0 ? show_present(cell, a, &stat, w) : EXIT_DONE;
 }
 
-int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **ret)
+/* ---- after an expiry ---- */
+
+struct present {
+    sem_t answered;
+    coord_error error;
+    char detail[256];
+    uint64_t revision; /* of the answer */
+    struct record record;
+};
+
+static void on_present(void *context, const coord_result *result)
+{
+    struct present *p = context;
+    p->error = result->error == COORD_ERR_NO_NODE ? COORD_OK : result->error;
+    snprintf(p->detail, sizeof(p->detail), "%s", result->detail);
+    p->revision = result->revision;
+    p->record = (struct record){.exists = result->error == COORD_OK, .stat = result->stat};
+    p->record.revision = p->record.exists ? result->stat.modified_revision : 0;
+    if (result->content != NULL) {
+        p->record.value = memory_copy(result->content, result->length);
+        p->record.value_length = result->length;
+    }
+    sem_post(&p->answered);
+}
+
+/* Reads the node, and opens the watch at the revision of that read. */
+static void reopen(struct watcher *w, struct present *p)
+{
+    const struct arguments *a = w->a;
+    coord_session *session = w->cell->session;
+    sem_init(&p->answered, 0, 0);
+    coord_error error =
+        option_is_set(a, &option_with_value)
+            ? coord_get_async(session, a->operands[0], a->deadline_ms, on_present, p)
+            : coord_stat_get_async(session, a->operands[0], a->deadline_ms, on_present, p);
+    while (error == COORD_OK && sem_wait(&p->answered) != 0)
+        continue;
+    sem_destroy(&p->answered);
+    if (p->error != COORD_OK)
+        return;
+    coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
+    options.what = what_of(a);
+    options.from_revision = p->revision;
+    if (error == COORD_OK)
+        error = coord_watch_open_with(session, a->operands[0], &options, event_queue_put, &w->queue,
+                                      a->deadline_ms, NULL, &w->watch);
+    p->error = error;
+    snprintf(p->detail, sizeof(p->detail), "%s", coord_error_detail());
+}
+
+/* Reports that events are missing, and then the present state. */
+static int resume(struct watcher *w)
+{
+    const char *path = w->a->operands[0];
+    struct present p = {.error = COORD_OK};
+    signals_end_with(EXIT_DONE);
+    reopen(w, &p);
+    signals_end_no_more();
+    int code = p.error == COORD_OK ? EXIT_DONE : renew_or_refuse(w->cell, path, p.error, p.detail);
+    if (code == EXIT_DONE) {
+        event_queue_start(&w->queue);
+        struct record resync = {.kind = COORD_EVENT_RESYNC};
+        if (w->states != NULL) { /* another read could be newer than the state that follows */
+            resync = p.record;
+            resync.is_resync = true;
+            if (resync.value != NULL)
+                resync.value = memory_copy(resync.value, resync.value_length);
+        }
+        resync.revision = p.revision;
+        resync.path = memory_join(path, "", "");
+        code = handle(w, &resync, paths_inside(path));
+    }
+    if (code != EXIT_DONE) {
+        record_release(&p.record);
+        return code;
+    }
+    p.record.path = memory_join(path, "", "");
+    w->shown = p.record.revision;
+    return handle(w, &p.record, paths_inside(path));
+}
+
+/* ---- the whole watch ---- */
+
+static struct watcher *watcher_new(struct cell *cell, const struct arguments *a)
 {
     struct watcher *w = memory_resize(NULL, 1, sizeof(*w));
     *w = (struct watcher){.a = a, .cell = cell};
@@ -236,6 +322,12 @@ int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **
     event_queue_set_waiting(&w->queue, !cell->in_shell);
     if (option_text(a, &option_exec) != NULL)
         w->states = node_states_new(cell, &w->queue, option_is_set(a, &option_with_value));
+    return w;
+}
+
+int watcher_open(struct cell *cell, const struct arguments *a, struct watcher **ret)
+{
+    struct watcher *w = watcher_new(cell, a);
     int code = watch(cell, a, w);
     if (code == EXIT_DONE)
         *ret = w;
@@ -265,5 +357,14 @@ int watcher_run(struct cell *cell, const struct arguments *a)
     if (code == EXIT_DONE)
         code = follow(cell, a, w);
     watcher_close(w);
+    while (code == RENEW_WANTED) {
+        if (!renew_session(cell, a->operands[0]))
+            return EXIT_DONE;
+        w = watcher_new(cell, a);
+        code = resume(w);
+        if (code == EXIT_DONE)
+            code = follow(cell, a, w);
+        watcher_close(w);
+    }
     return code;
 }
