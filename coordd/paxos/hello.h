@@ -10,10 +10,8 @@
  *   HE1  a member that has stored a level ignores programs below it.
  *   HE2  a list of a level is proposed only after an accept quorum has stored that level, so an
  *        older program can never lead after that list.
- *   HE3  an older program gets no Prepare or Accept of a configuration above 0. It would promise
- *        the ballot, and break RC1 (reconfigure.c) after its upgrade.
- *   HE4  from LEVEL_ACCESS on, an older program gets no Prepare or Accept at all. A program of
- *        level 2 would skip the list that it cannot decode, and apply later commands as unknown.
+ *   HE4  an older program gets no Prepare or Accept. It would skip the list that it cannot decode,
+ *        apply later commands as unknown, and promise ballots that break RC1 (reconfigure.c).
  *   HE5  a founder that loses its link does not lower the level at which a new cell opens.
  *   HE6  a member that has started has stored at least its oldest level, or is storing it.
  *   HE7  the leader of a cell below that level proposes its list as soon as HE2 allows. So the rise
@@ -21,8 +19,8 @@
  *   HE8  no leader serves below that level.
  *
  * A Hello is little-endian: level (4), stored level (4), hold (4), has state (1), wants an answer
- * (1), the list: length (4) and bytes, from level 3 on the Unix time in ms (8), and from release
- * 0.6.0 on sent_ns (8) and echo_ns (8). A later program may append fields. */
+ * (1), the list: length (4) and bytes, the Unix time in ms (8), sent_ns (8) and echo_ns (8).
+ * A later program may append fields. */
 #ifndef COORD_PAXOS_HELLO_H
 #define COORD_PAXOS_HELLO_H
 
@@ -35,7 +33,7 @@ enum {
 
 /* A hold keeps the feature level from rising by itself. Its number modulo HOLD_RELEASE is the held
  * level. hello_release lifts a hold by moving to the next multiple of HOLD_RELEASE, so the number
- * only rises. Programs below LEVEL_ACCESS do not know that a hold can be lifted. */
+ * only rises. */
 enum { HOLD_RELEASE = 256 };
 
 struct hello {

@@ -191,8 +191,7 @@ static void name_best(const struct proposer *r, struct message *m)
 static void send_prepare(struct paxos *p, struct paxos_effects *out)
 {
     struct proposer *r = &p->proposer;
-    uint32_t to =
-        hello_may_ask(p, membership_other_voters(&p->membership) & ~promised_mask(p), r->ballot);
+    uint32_t to = hello_may_ask(p, membership_other_voters(&p->membership) & ~promised_mask(p));
 
     if (to != 0) {
         struct message *m = paxos_effects_send(out, to, MESSAGE_PREPARE);

@@ -3,9 +3,7 @@
  * A replica knows the lists of its state, those of its own files and those that peers sent. It
  * sends each list to every peer when it learns of the list, and again on every new link. That needs
  * no leader, and a member that joins or was away gets the lists without waiting for the state. The
- * leader puts what the state lacks into the log, so that backups have it too.
- *
- * Programs below LEVEL_BOUNDS get no such messages, and a cell below that level stores no lists. */
+ * leader puts what the state lacks into the log, so that backups have it too. */
 #ifndef COORD_REPLICA_SHARING_H
 #define COORD_REPLICA_SHARING_H
 

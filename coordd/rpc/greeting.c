@@ -5,8 +5,7 @@
  *   coord-seat         the speaker's seat, decimal; absent: its id
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
  *   coord-epoch        decimal; absent: 1. From a client: the highest that it has seen
- *   coord-list         the version of the speaker's member list, decimal; 0.2 and 0.3 read it
- *   coord-forwarding   present if the speaker takes forwarded calls
+ *   coord-forwarding   always present; 0.12.0 forwards calls only to a speaker that sends it
  *   coord-target       whom the dialler thinks it reached, decimal
  *
  * Until it has founded the cell, the dialler adds what `coordd init` was given:
@@ -16,7 +15,7 @@
  *   coord-address-N    the address of member N
  *
  * A leader binds the directories only after hearing from every member, so a link that is refused
- * for a difference leaves them all unbound. Release 0.1 neither sends nor reads these keys.
+ * for a difference leaves them all unbound.
  *
  * All that arrives is a stranger's until it is judged. */
 #include <inttypes.h>
@@ -98,7 +97,6 @@ void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
     (void)snprintf(number, sizeof number, "%016" PRIx64, rpc->incarnation);
     add(g, "coord-incarnation", number);
     greeting_add_number(g, "coord-epoch", rpc->members.epoch);
-    greeting_add_number(g, "coord-list", rpc->members.version);
     if (target != 0)
         greeting_add_number(g, "coord-target", target);
     if (target != 0 && rpc->founding)

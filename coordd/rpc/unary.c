@@ -94,7 +94,6 @@ bool unary_poll(struct unary *u, struct unary_result *ret)
     if (u->ended)
         *ret = (struct unary_result){.answered = u->answered,
                                      .refused = rpc_failure_of(u->why).refused,
-                                     .is_unknown = u->out.status == GRPC_STATUS_UNIMPLEMENTED,
                                      .answer = u->answer,
                                      .why = u->why};
     return u->ended;

@@ -14,7 +14,6 @@ struct unary;
 struct unary_result {
     bool answered;
     bool refused;        /* nobody listens */
-    bool is_unknown;     /* the status is UNIMPLEMENTED, as from a server that lacks the method */
     struct slice answer; /* borrowed until unary_free */
     const char *why;     /* why it was not answered; borrowed likewise */
 };

@@ -42,8 +42,8 @@ enum epoch_move epoch_claim_step(struct epoch_claim *c, int64_t now_ns);
 int64_t epoch_claim_wake_at_ns(const struct epoch_claim *c);
 
 /* Adds this server's report to `answer`, whose `standing` the caller provides. Records the asker's
- * report if request->of_operator. Returns false if the server must stay silent. */
-bool epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
+ * report if request->of_operator. */
+void epoch_claim_answer(struct epoch_claim *c, const struct unary_request *request,
                         Coord__V1__SeatReport *answer, bool *ret_may_be_empty);
 /* Returns the report of a server that has a leader and was heard in the last seconds, or NULL. */
 const struct epoch_poll_entry *epoch_claim_find_led(const struct epoch_claim *c);

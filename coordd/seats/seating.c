@@ -201,8 +201,9 @@ static bool put_report(void *context, const struct unary_request *request, struc
     Coord__V1__EpochReport standing;
     answer.standing = &standing;
     bool is_empty;
-    if (host_fault(m->host) != 0 || !epoch_claim_answer(&m->claim, request, &answer, &is_empty))
+    if (host_fault(m->host) != 0)
         return false;
+    epoch_claim_answer(&m->claim, request, &answer, &is_empty);
     m->is_called |= is_empty && request->of_operator && m->seat.on_disk;
     if (seating_has_seats(m) && m->activity != ENDED) {
         (void)look(m);

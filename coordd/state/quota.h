@@ -120,9 +120,6 @@ const char *quota_check_usage(const struct state *s);
 
 /* ---- commands/quota.c ---- */
 
-/* True if the quota names a kind of limit that needs QUOTA_SHARES_LEVEL. */
-bool quota_names_later_kind(const Coord__V1__Quota *c);
-
 /* ---- decisions (quota_judge.c) ---- */
 
 /* True if the principal is limited to a share of the cell. Operators are not. Nor is `anonymous` in

@@ -134,9 +134,6 @@ func (j job) step(ctx context.Context, g Grant, route, name string, ms int64, su
 		if err == nil {
 			err = j.cell.refusal(res)
 		}
-		if res.status == http.StatusNotFound && err.Code == ErrInvalid {
-			err = &Error{Code: ErrUnsupported, Text: "a scheduled job needs a gateway of release 0.8 or later"}
-		}
 		if !err.temporary() || time.Since(began) > g.lease.ttl+stepPatience {
 			return response{}, err.about(g.lease.path)
 		}

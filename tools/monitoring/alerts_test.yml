@@ -121,6 +121,7 @@ tests:
       - {series: 'coord_byzantine_view', values: 7+0x20}
       - {series: 'coord_voters', values: 5+0x20}
       - {series: 'coord_voters_alive', values: 4+0x20}
+      - {series: 'coord_failures_tolerated', values: 0+0x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
@@ -133,6 +134,7 @@ tests:
     input_series:
       - {series: 'coord_voters', values: 5+0x20}
       - {series: 'coord_voters_alive', values: 3+0x20}
+      - {series: 'coord_failures_tolerated', values: 0+0x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
@@ -143,6 +145,7 @@ tests:
     input_series:
       - {series: 'coord_voters', values: 4+0x20}
       - {series: 'coord_voters_alive', values: 3+0x20}
+      - {series: 'coord_failures_tolerated', values: 0+0x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m

@@ -189,11 +189,8 @@ static struct blob *admit(struct backup_download *d, uint64_t stream, const char
     if (d->stream != 0 || (q->id != d->id && d->id != 0 && !is_silent(d, YIELD_MS)))
         return pack(ERR_THROTTLED, "another backup is being downloaded from this member", NULL);
     if (q->id != d->id) {
-        /* A client of release 0.2.0 names no slot. */
         switch_to(d, q->id,
-                  (struct backup_minimum){.revision = q->min_revision,
-                                          .slot = q->min_slot,
-                                          .current = q->min_slot == 0 && q->min_revision != 0});
+                  (struct backup_minimum){.revision = q->min_revision, .slot = q->min_slot});
         AUDIT_ADMIN(d->feed.host->driver->audit, "backup", log_text("who", principal));
     }
     d->heard_ns = clock_now_ns();

@@ -468,13 +468,9 @@ static bool is_served(int32_t opcode)
  * passes it on as a frame. */
 static void refuse(struct service *sv, struct zk_connection *c, const struct zk_request *q)
 {
-    bool authenticates = q->opcode == ZK_OP_AUTH || q->opcode == ZK_OP_SASL;
-
-    zk_put_empty_reply(&c->out, q->xid, 0, authenticates ? ZK_AUTH_FAILED : ZK_UNIMPLEMENTED);
+    zk_put_empty_reply(&c->out, q->xid, 0, ZK_UNIMPLEMENTED);
     zk_queue_answered(sv, c);
-    zk_connection_finish(sv, c,
-                         authenticates ? "SASL needs a relay of release 0.4 or later"
-                                       : "the opcode is unknown");
+    zk_connection_finish(sv, c, "the opcode is unknown");
 }
 
 void zk_answer_read(struct service *sv, struct zk_connection *c, struct zk_request *q)

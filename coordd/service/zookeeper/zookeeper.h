@@ -24,8 +24,6 @@ size_t zookeeper_watches_count(const struct client_stream *s);
 
 /* ---- a native client's command ---- */
 
-/* True if the import has a node that needs feature level 5. */
-bool zookeeper_import_is_large(const Coord__V1__ZooKeeperImport *import);
 /* Sets command->level to ZK_LARGE_LEVEL for an import that needs that level. It does so for the
  * Delete of a long path in a tree too, if the cell has the level. Pass no other command. */
 void zookeeper_stamp(const struct service *sv, Coord__V1__Command *command);

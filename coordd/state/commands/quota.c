@@ -45,14 +45,6 @@ static enum err quota_check_command(const Coord__V1__Quota *c, const char **ret_
     return ERR_INVALID;
 }
 
-bool quota_names_later_kind(const Coord__V1__Quota *c)
-{
-    bool later = false;
-    for (size_t i = 0; i < c->n_limits; i++)
-        later |= (uint32_t)c->limits[i]->kind >= QUOTA_FIRST_KINDS;
-    return later;
-}
-
 /* Setting a quota changes no node, so it takes no revision. */
 static enum err command_set_quota(struct step *step, const Coord__V1__Quota *c)
 {

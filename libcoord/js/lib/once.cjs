@@ -100,12 +100,7 @@ class Job {
       try {
         const response = await this.#gateway.send({ method: "POST", target, timeout: ttl });
         if (response.status === success) return response;
-        const refusal = this.#gateway.refusal(path, response);
-        if (response.status !== 404 || refusal.code !== "INVALID") throw refusal;
-        throw new CoordError(
-          "UNSUPPORTED",
-          `"${path}": a scheduled job needs a gateway of release 0.8 or later`,
-        );
+        throw this.#gateway.refusal(path, response);
       } catch (error) {
         const failure = asFailure(error);
         if (!isTemporary(failure) || performance.now() > end) throw failure;

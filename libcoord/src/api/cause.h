@@ -19,6 +19,7 @@ enum {
     CAUSE_UNKNOWN_FIELD = 1 << 5,
     CAUSE_NO_PARENT = 1 << 6,
     CAUSE_SUCCESSOR = 1 << 7, /* a step-down is UNAVAILABLE, with a text that begins "to:" */
+    CAUSE_GATE_HELD = 1 << 9, /* a try for a permit is UNSUPPORTED, because its gate is locked */
 };
 
 /* Returns the causes that go with this thread's coord_error_detail, or 0. It is not exported. */

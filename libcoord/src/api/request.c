@@ -21,6 +21,8 @@ unsigned answer_cause(const Coord__V1__Answer *a)
     case ERR_INVALID:
         return strstr(a->message, ": has no kind") != NULL ? CAUSE_UNKNOWN_REQUEST : 0;
     case ERR_UNSUPPORTED:
+        if (strcmp(a->message, "permits: an older client holds the queue") == 0)
+            return CAUSE_GATE_HELD;
         return strstr(a->message, "unknown field") != NULL ? CAUSE_UNKNOWN_FIELD : 0;
     case ERR_NO_NODE:
         return strcmp(a->message, "path: no such parent") == 0 ? CAUSE_NO_PARENT : 0;

@@ -301,9 +301,7 @@ static void publish_id(struct coord_session *s)
 static void watched(struct coord_session *s, const Coord__V1__Event *event)
 {
     struct coord_watch *w = session_watch(s, event->watch);
-    if (w != NULL && w->callback == NULL)
-        w->changed = true;
-    else if (w != NULL && w->take != NULL)
+    if (w != NULL && w->take != NULL)
         w->take(w, event);
     else if (w != NULL)
         dispatch_event(&s->client->dispatch, w, event);

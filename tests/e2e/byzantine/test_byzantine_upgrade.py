@@ -23,7 +23,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(server.stop(), 0)
         self.cell.program = program
         self.cell.start()
-        self.cell.ok("--deadline", "30s", "lock", "--limit", "2", "/permits", "--", "true")
+        self.cell.ok("--deadline", "30s", "lock", "/turn", "--", "true")
 
     def old_client(self, *arguments, **options):
         return self.enterContext(cell.Running([OLD.coordctl, *arguments], env=self.cell.environment(), **options))

@@ -114,7 +114,7 @@ def state_texts(tree):
 
 def presets(tree):
     return [(kind, preset["name"]) for kind, listed in json.loads((tree / "CMakePresets.json").read_text()).items()
-            if kind.endswith("Presets") for preset in listed]
+            if kind.endswith("Presets") for preset in listed if preset["name"] != "quick"]  # no manual names that alias
 
 
 class Declarations(unittest.TestCase):

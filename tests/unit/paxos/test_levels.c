@@ -229,7 +229,7 @@ static void test_levels__a_hold_spreads_and_lasts_until_the_level_rises(void)
 
 static void test_levels__an_old_program_gets_no_row_of_a_higher_level(void)
 {
-    for (uint32_t old_level = LEVEL_MEMBERS; old_level < LEVEL_LATEST; old_level++) {
+    for (uint32_t old_level = LEVEL_BEFORE; old_level < LEVEL_LATEST; old_level++) {
         int leader = begin_mixed(old_level);
 
         order(leader, PAXOS_EVENT_RAISE);

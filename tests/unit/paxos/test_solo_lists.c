@@ -261,18 +261,10 @@ static bool asks_an_old_program(void)
     return solo_sent(OTHER, MESSAGE_PREPARE) != NULL;
 }
 
-/* HE3 and HE4 (hello.h), at the levels where each begins. */
+/* HE4 (hello.h). */
 static void test_lists__a_downgraded_peer_is_not_asked_to_promise(void)
 {
-    solo_follow(cluster_new_at(3, LEVEL_ACCESS));
-    CU_ASSERT_FALSE(asks_an_old_program());
-    solo_end();
-
-    solo_follow(cluster_new_at(3, LEVEL_MEMBERS));
-    struct cell_config list = solo_next_list(solo.chosen + 1);
-
-    list.members[OTHER].role = MEMBER_VOTER;
-    choose(&list);
+    solo_follow(cluster_new(3));
     CU_ASSERT_FALSE(asks_an_old_program());
     solo_end();
 }

@@ -94,7 +94,7 @@ static void start(struct bench *b)
     memset(config.cell, 0xce, sizeof config.cell);
     config.members_count = b->members_count;
     config.lease_ms = b->lease_ms;
-    config.level = config.level_oldest = b->level;
+    config.level = LEVEL_LATEST;
     config.state_bytes_max = b->state_bytes_max;
     config.distrusts_clocks = b->distrusts_clocks;
     config.turn_work = b->turn_work;
@@ -135,13 +135,12 @@ void bench_wake(struct bench *b)
     step(b, &e);
 }
 
-static struct bench *make(uint32_t members_count, uint32_t lease_ms, uint32_t level)
+static struct bench *make(uint32_t members_count, uint32_t lease_ms)
 {
     struct bench *b = check_calloc(1, sizeof *b);
 
     b->members_count = members_count;
     b->lease_ms = lease_ms;
-    b->level = level;
     b->now_ns = NS_PER_S;
     start(b);
     if (members_count == 1)
@@ -151,12 +150,7 @@ static struct bench *make(uint32_t members_count, uint32_t lease_ms, uint32_t le
 
 struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms)
 {
-    return make(members_count, lease_ms, LEVEL_LATEST);
-}
-
-struct bench *bench_new_at(uint32_t level)
-{
-    return make(1, 0, level);
+    return make(members_count, lease_ms);
 }
 
 void bench_free(struct bench *b)

@@ -19,7 +19,7 @@ struct bench {
     struct replica *replica;
     struct replica_durable durable;
     struct log_entry rows[BENCH_ROWS_MAX];
-    uint32_t members_count, lease_ms, level;
+    uint32_t members_count, lease_ms;
     uint64_t state_bytes_max; /* from the next start on */
     bool distrusts_clocks;    /* likewise */
     uint32_t turn_work;       /* likewise */
@@ -35,8 +35,6 @@ struct bench {
 
 struct bench *bench_new(uint32_t members_count);
 struct bench *bench_new_with(uint32_t members_count, uint32_t lease_ms);
-/* One member at this feature level. It cannot be restarted. */
-struct bench *bench_new_at(uint32_t level);
 /* Lets time pass until the replica wants to be woken, and wakes it. */
 void bench_wake(struct bench *b);
 void bench_free(struct bench *b);

@@ -18,18 +18,18 @@ static void begin(uint32_t voters, uint32_t spares)
 {
     list = (struct cell_config){.epoch = CELL_EPOCH_FIRST,
                                 .version = 1,
-                                .level = LEVEL_MEMBERS,
+                                .level = LEVEL_LATEST,
                                 .next_id = voters + spares + 1};
     survey = (struct member_survey){.list = &list,
                                     .cell = slice_of(cell, sizeof cell),
                                     .self = 1,
-                                    .program_level = LEVEL_MEMBERS,
-                                    .stored_level = LEVEL_MEMBERS};
+                                    .program_level = LEVEL_LATEST,
+                                    .stored_level = LEVEL_LATEST};
     for (uint32_t i = 0; i < voters + spares; i++) {
         list.members[i] = (struct cell_member){
             .id = i + 1, .incarnation = 1, .role = i < voters ? MEMBER_VOTER : MEMBER_LEARNER};
         (void)snprintf(list.members[i].address, sizeof list.members[i].address, "h%u:1", i + 1);
-        survey.levels[i] = LEVEL_MEMBERS;
+        survey.levels[i] = LEVEL_LATEST;
     }
     survey.alive = survey.ready = cell_servers(&list);
 }
@@ -129,8 +129,8 @@ static void test_policy__bad_tokens_are_refused(void)
     CU_ASSERT(refuses(JOIN(cell, 1, 1, "h1:1"), ERR_PERMISSION, "is wrong"));
     CU_ASSERT(refuses(JOIN(other, 4, 9, "h4:1"), ERR_PERMISSION, "another cell"));
     CU_ASSERT(refuses(JOIN(cell, 4, 0, "h4:1"), ERR_INVALID, "incarnation"));
-    join->join->level = LEVEL_FIRST;
-    CU_ASSERT(refuses(join, ERR_UNSUPPORTED, "needs level 2"));
+    join->join->level = LEVEL_LATEST - 1;
+    CU_ASSERT(refuses(join, ERR_UNSUPPORTED, "needs level "));
     join->join->epoch = 5;
     CU_ASSERT(refuses(join, ERR_PERMISSION, "epoch 5"));
     CU_ASSERT(takes(JOIN(cell, 4, 9, "typo:1")) && takes(JOIN(cell, 4, 9, "h4:1")));
@@ -246,19 +246,18 @@ static void test_policy__the_healthy_voter_with_the_highest_priority_is_preferre
 static void test_policy__the_level_waits_for_every_member(void)
 {
     begin(3, 0);
-    list.level = survey.stored_level = LEVEL_FIRST;
+    list.level = survey.stored_level = LEVEL_LATEST - 1;
     survey.level_since_ns[1] = NS_PER_S;
     CU_ASSERT_EQUAL(member_level_rise_at(&survey, 0), ms_to_ns(3601 * 1000));
     survey.level_hold = true;
     CU_ASSERT_EQUAL(member_level_rise_at(&survey, 0), NEVER_NS);
-    CU_ASSERT(refuses(ADD(4), ERR_UNSUPPORTED, "held at level 1: run `coordctl level raise`"));
     survey.level_hold = false;
     down(3, 0);
     CU_ASSERT_EQUAL(member_level_rise_at(&survey, 0), NEVER_NS);
-    CU_ASSERT(refuses(REPLACE(.id = 3), ERR_UNSUPPORTED, "level raise --without 3"));
+    CU_ASSERT(refuses(RAISE(), ERR_UNSUPPORTED, "level raise --without 3"));
     CU_ASSERT(member_level_check_raise(&survey, RAISE(NUMBERS(without, 3))->raise_level, &edit) ==
               ERR_OK);
-    survey.levels[1] = LEVEL_FIRST;
+    survey.levels[1] = LEVEL_LATEST - 1;
     CU_ASSERT(refuses(RAISE(NUMBERS(without, 3)), ERR_UNSUPPORTED, "member 2 runs an older"));
     CU_ASSERT(refuses(RAISE(NUMBERS(without, 2, 3)), ERR_UNSUPPORTED, "majority"));
 }
@@ -336,8 +335,6 @@ static void test_policy__only_a_successor_shares_a_seat(void)
     down(3, 0);
     CU_ASSERT(takes(REPLACE(.id = 3, .secret = SECRET(4))) && takes(ADD(5)) && takes(ADD(6)));
     fourth->join->seat = 3;
-    CU_ASSERT(refuses(fourth, ERR_UNSUPPORTED, "needs feature level 4"));
-    list.level = LEVEL_BOUNDS;
     fifth->join->seat = 3;
     CU_ASSERT(refuses(fifth, ERR_INVALID, "seat 3 is taken by member 3"));
     CU_ASSERT(takes(fourth) && cell_seat(&list, 4) == 3);
@@ -355,7 +352,6 @@ static void test_policy__a_rebooted_machine_is_a_new_member_in_its_seat(void)
 {
     begin(3, 0);
     list.memory = true;
-    list.level = LEVEL_BOUNDS;
     CU_ASSERT(takes(ZONE(3, "rack-c")));
     CU_ASSERT(refuses(REJOIN(3, 9, "h3:1"), ERR_UNAVAILABLE, "seat 3 is taken: member 3"));
     CU_ASSERT(refuses(REJOIN(4, 9, "h4:1"), ERR_NO_NODE, "no seat 4"));
@@ -385,8 +381,6 @@ static void test_policy__a_seat_on_disk_takes_up_an_operators_replacement(void)
     down(3, 0);
     CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "lacks seat 3"));
     survey.seats = (struct listed_seats){3, {1, 2, 3}, false, {"h1:1", "h2:1", "h3:1"}, {0, 0, 9}};
-    CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "need feature level 4"));
-    list.level = LEVEL_BOUNDS;
     CU_ASSERT(takes(REPLACE(.id = 3, .secret = SECRET(4))));
     CU_ASSERT(takes(rejoin) && have_role(MEMBER_LEARNER, "4") && survives_encoding());
     CU_ASSERT(cell_seat(&list, 4) == 3 && cell_find(&list, 4)->token_hash == 0);
@@ -403,7 +397,6 @@ static void test_policy__a_seat_belongs_to_the_server_at_its_listed_address(void
     rejoin->rejoin->on_disk = true;
     begin(3, 0);
     down(3, 0);
-    list.level = LEVEL_BOUNDS;
     survey.seats = (struct listed_seats){3, {1, 2, 3}, false, {"h1:1", "h2:1", "h3:1"}, {9, 9, 0}};
     CU_ASSERT(refuses(rejoin, ERR_UNAVAILABLE, "gives seat 3 to h3:1"));
     survey.seats.answering[2] = 8;
@@ -418,7 +411,6 @@ static void test_policy__a_member_that_answers_again_keeps_its_seat(void)
     for (uint32_t is_ready = 0; is_ready < 2; is_ready++) {
         begin(3, 0);
         list.memory = true;
-        list.level = LEVEL_BOUNDS;
         down(3, 0);
         CU_ASSERT(takes(REJOIN(3, 9, "elsewhere:1")));
         up(4);

@@ -166,14 +166,6 @@ static void test_meters__a_watch_that_is_closed_under_overload_counts_no_more(vo
     }
 }
 
-static void test_meters__a_cell_of_an_earlier_level_takes_no_quota(void)
-{
-    b = bench_new_at(LEVEL_MEMBERS);
-    s = bench_session(b, 1);
-    CU_ASSERT_EQUAL(limit(1, QUOTA_RATE, 1), ERR_UNSUPPORTED);
-    bench_free(b);
-}
-
 static void test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate(void)
 {
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
@@ -200,7 +192,7 @@ static void test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_t
     bench_free(b);
 }
 
-static void test_meters__a_client_of_the_first_release_resumes_its_watches_unmarked(void)
+static void test_meters__a_session_resumes_its_watches_only_soon_after_its_attach(void)
 {
     begin(QUOTA_WATCHES, 2);
     b->principal = "anonymous";
@@ -208,12 +200,13 @@ static void test_meters__a_client_of_the_first_release_resumes_its_watches_unmar
     CU_ASSERT(watch(&s, 1, 0) == ERR_OK && watch(&s, 2, 0) == ERR_OK);
     CU_ASSERT_EQUAL(limit(1, QUOTA_WATCHES, 0), ERR_OK);
     (void)bench_attach(b, &s);
-    CU_ASSERT_EQUAL(watch(&s, 1, 1), ERR_OK);
+    CU_ASSERT_EQUAL(watch(&s, 1, 1), ERR_QUOTA); /* it is not marked */
+    CU_ASSERT_EQUAL(ask_watch(&s, 1, 1, true), ERR_OK);
     for (int ms = 0; ms < METERS_RESUME_MS; ms += 500) {
         bench_run(b, 500);
         CU_ASSERT_EQUAL(bench_beat(b, &s), ERR_OK);
     }
-    CU_ASSERT_EQUAL(watch(&s, 2, 1), ERR_QUOTA);
+    CU_ASSERT_EQUAL(ask_watch(&s, 2, 1, true), ERR_QUOTA);
     bench_free(b);
 }
 
@@ -297,21 +290,19 @@ static void test_meters__stored_answers_do_not_fill_the_state_for_others(void)
     bench_free(b);
 }
 
-static void test_meters__the_rules_of_level_4_wait_for_that_level(void)
+static void test_meters__answers_in_a_gap_that_the_client_names_are_dropped(void)
 {
-    for (uint32_t level = LEVEL_ACCESS; level <= LEVEL_BOUNDS; level++) {
-        struct slice answer;
+    struct slice answer;
 
-        b = bench_new_at(level);
-        s = bench_session(b, 1);
-        CU_ASSERT_EQUAL(limit(1, QUOTA_WAITS, 1), level < LEVEL_BOUNDS ? ERR_UNSUPPORTED : ERR_OK);
-        names_gap = true;
-        CU_ASSERT(put_having(&s, 2, 1) == ERR_OK && put_having(&s, 3, 1) == ERR_OK);
-        names_gap = false;
-        CU_ASSERT_EQUAL(state_session_seq(replica_state(b->replica), s.session, 2, &answer),
-                        level < LEVEL_BOUNDS ? STATE_SEQ_ANSWERED : STATE_SEQ_REFUSED);
-        bench_free(b);
-    }
+    b = bench_new(1);
+    s = bench_session(b, 1);
+    CU_ASSERT_EQUAL(limit(1, QUOTA_WAITS, 1), ERR_OK);
+    names_gap = true;
+    CU_ASSERT(put_having(&s, 2, 1) == ERR_OK && put_having(&s, 3, 1) == ERR_OK);
+    names_gap = false;
+    CU_ASSERT_EQUAL(state_session_seq(replica_state(b->replica), s.session, 2, &answer),
+                    STATE_SEQ_REFUSED);
+    bench_free(b);
 }
 
 int main(int argc, char **argv)
@@ -321,13 +312,12 @@ int main(int argc, char **argv)
         TEST(test_meters__a_write_that_is_in_the_log_is_not_throttled_when_resent),
         TEST(test_meters__sessions_share_the_watches_and_resume_them_above_the_limit),
         TEST(test_meters__a_watch_that_is_closed_under_overload_counts_no_more),
-        TEST(test_meters__a_cell_of_an_earlier_level_takes_no_quota),
         TEST(test_meters__a_retraction_and_the_unlock_of_a_kept_lock_pass_above_the_rate),
-        TEST(test_meters__a_client_of_the_first_release_resumes_its_watches_unmarked),
+        TEST(test_meters__a_session_resumes_its_watches_only_soon_after_its_attach),
         TEST(test_meters__a_session_resumes_no_more_watches_than_it_had),
         TEST(test_meters__above_its_memory_a_principal_writes_one_at_a_time),
         TEST(test_meters__stored_answers_do_not_fill_the_state_for_others),
-        TEST(test_meters__the_rules_of_level_4_wait_for_that_level),
+        TEST(test_meters__answers_in_a_gap_that_the_client_names_are_dropped),
     };
     return run_suite("meters", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -174,16 +174,14 @@ static void test_witness__it_is_refused_once_another_process_has_attached(void)
     }
 }
 
-static void test_witness__it_needs_the_option_and_level_4(void)
+static void test_witness__it_needs_the_option(void)
 {
-    for (uint32_t level = LEVEL_ACCESS; level <= LEVEL_BOUNDS; level++) {
-        struct cell *c = admin_cell_new(CELL_MEMBERS, level);
-        struct cell_session s = open_session(c, NONCE, level < LEVEL_BOUNDS);
+    struct cell *c = admin_cell_new(CELL_MEMBERS, LEVEL_LATEST);
+    struct cell_session s = open_session(c, NONCE, false);
 
-        CU_ASSERT_EQUAL(report(c, s), UNSUPPORTED);
-        CU_ASSERT_EQUAL(attach(c, &s, 0), OK);
-        cell_free(c);
-    }
+    CU_ASSERT_EQUAL(report(c, s), UNSUPPORTED);
+    CU_ASSERT_EQUAL(attach(c, &s, 0), OK);
+    cell_free(c);
 }
 
 static void test_witness__only_the_user_that_opened_the_session_reports_its_death(void)
@@ -206,7 +204,7 @@ int main(int argc, char **argv)
         TEST(test_witness__the_lock_delay_applies),
         TEST(test_witness__it_outlasts_leaders_and_the_attaches_of_its_holder),
         TEST(test_witness__it_is_refused_once_another_process_has_attached),
-        TEST(test_witness__it_needs_the_option_and_level_4),
+        TEST(test_witness__it_needs_the_option),
         TEST(test_witness__only_the_user_that_opened_the_session_reports_its_death),
     };
     return run_suite("witness", cases, sizeof cases / sizeof cases[0], argc, argv);

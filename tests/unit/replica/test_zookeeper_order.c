@@ -182,10 +182,10 @@ static void test_zookeeper__refused_requests_end_only_their_connection(void)
     CREATE(r, 5, "/never", "", 0);
     relayed_ask(r, 6, ZK_OP_AUTH, "iss", 0, "super", "");
     HEARS(r, 2, "timeout 4000; -6; -6; closed");
-    HEARS(r, 3, "timeout 4000; -115; closed");
+    HEARS(r, 3, "timeout 4000; -6; closed");
     HEARS(r, 4, "timeout 4000; -115; closed");
     HEARS(r, 5, "timeout 4000; /before; closed");
-    HEARS(r, 6, "timeout 4000; -115; closed");
+    HEARS(r, 6, "timeout 4000; -6; closed");
     for (int i = 0; i <= 1024; i++)
         relayed_ask(r, 1, ZK_OP_PING, "");
     HEARS(r, 1, "closed");

@@ -231,19 +231,6 @@ static void test_zookeeper__a_stream_needs_a_tree_that_serves_and_ends_with_it(v
     relayed_free(r);
 }
 
-static void test_zookeeper__a_cell_below_level_four_has_no_trees(void)
-{
-    struct relayed r = {.cell = admin_cell_new(1, LEVEL_ACCESS)};
-    Coord__V1__ZooKeeperInit init = COORD__V1__ZOO_KEEPER_INIT__INIT;
-    char root[] = "/zk";
-
-    init.path = root;
-    CU_ASSERT_EQUAL(relayed_native(&r, COORD__V1__WRITE__OP_ZOOKEEPER_INIT, &init),
-                    ERR_UNSUPPORTED);
-    CU_ASSERT_EQUAL(begun_at(&r, root), ERR_UNSUPPORTED);
-    cell_free(r.cell);
-}
-
 /* The first request of a session also asks for the cache lease. */
 static bool may_cache(struct relayed *r, const struct cell_session *s, const char *path,
                       size_t *ret_invalidated)
@@ -310,7 +297,6 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__an_expiring_session_gets_no_reply_before_its_connection_closes),
         TEST(test_zookeeper__a_handshake_answered_during_a_hand_over_has_renewed_its_session),
         TEST(test_zookeeper__a_stream_needs_a_tree_that_serves_and_ends_with_it),
-        TEST(test_zookeeper__a_cell_below_level_four_has_no_trees),
         TEST(test_zookeeper__no_native_client_caches_a_path_of_a_tree),
     };
     return run_suite("zookeeper sessions", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -13,7 +13,7 @@ struct server {
     uint32_t epoch;        /* index */
     uint32_t knows, asked; /* masks of servers */
     enum epoch_stance stance;
-    bool is_up, has_exited, is_unaware, served, was_led, has_rival;
+    bool is_up, has_exited, served, was_led, has_rival;
     struct epoch_report heard[SERVERS_MAX]; /* number 0: nothing */
 };
 
@@ -52,7 +52,7 @@ static struct epoch_report report_of(const struct world *w, uint32_t i)
 
     return (struct epoch_report){.number = s->epoch == 0 ? 1 : 2,
                                  .id = s->epoch,
-                                 .stance = s->is_unaware ? STANCE_UNAWARE : s->stance,
+                                 .stance = s->stance,
                                  .voters_count = mask_count(w->epochs[s->epoch].voters),
                                  .is_voter = has(w->epochs[s->epoch].voters, i),
                                  .founded = w->epochs[s->epoch].founded,
@@ -88,21 +88,12 @@ static void ask(struct world *w, uint32_t i, uint32_t k)
     const struct epoch_report answer = report_of(w, k);
 
     s->asked |= 1u << k;
-    if (i == k || !reaches(w, i, k) || (s->is_unaware && !epoch_shows_to_unaware(&answer))) {
+    if (i == k || !reaches(w, i, k)) {
         s->heard[k].number = 0;
     } else if (has(s->knows, k)) {
         s->heard[k] = answer;
-        if (!s->is_unaware && !w->servers[k].is_unaware)
-            w->servers[k].heard[i] = report_of(w, i);
+        w->servers[k].heard[i] = report_of(w, i);
     }
-}
-
-static struct epoch_decision decide_as_0_4(const struct server *s, const struct epoch_view *v)
-{
-    for (uint32_t k = 1; k < v->count; k++)
-        if (v->reports[k].is_voter && v->reports[k].number > v->reports->number)
-            return (struct epoch_decision){.move = EPOCH_EXIT};
-    return (struct epoch_decision){.stance = v->is_complete ? STANCE_VOTES : s->stance};
 }
 
 static void join(struct world *w, uint32_t i, const struct epoch_report *winner)
@@ -136,7 +127,7 @@ static void decide(struct world *w, uint32_t i)
         s->asked = 0;
     s->has_rival = has_rival;
     v.is_complete = mask_count(s->asked | 1u << i) == w->count;
-    struct epoch_decision d = s->is_unaware ? decide_as_0_4(s, &v) : epoch_decide(&v);
+    struct epoch_decision d = epoch_decide(&v);
 
     s->served |= d.served;
     if (d.stance != s->stance && d.stance != STANCE_VOTES) {
@@ -232,7 +223,7 @@ static void begin(struct world *w, struct prng *p)
     const bool served[EPOCHS] = {true, prng_chance(p, 1, 2), prng_chance(p, 1, 4)};
 
     w->count = (uint32_t)prng_between(p, 3, SERVERS_MAX);
-    w->has_seats = w->faults.unaware || prng_chance(p, 2, 3);
+    w->has_seats = prng_chance(p, 2, 3);
     w->is_protected = w->faults.serving;
     w->epochs[0].voters = (1u << prng_between(p, 3, w->count)) - 1;
     for (uint32_t e = 1; e < EPOCHS; e++)
@@ -244,7 +235,6 @@ static void begin(struct world *w, struct prng *p)
         s->epoch = s->is_up || prng_chance(p, 1, 4) ? 0 : (uint32_t)prng_below(p, EPOCHS);
         s->stance = s->is_up ? STANCE_VOTES : STANCE_CLAIMS;
         s->served = served[s->epoch];
-        s->is_unaware = w->faults.unaware && s->epoch == 0 && prng_chance(p, 2, 3);
         s->knows = UINT32_MAX;
         if (s->epoch != 0 && (w->epochs[s->epoch].voters == 0 || prng_chance(p, 1, 2)))
             w->epochs[s->epoch].voters |= 1u << i;
@@ -270,7 +260,7 @@ static bool two_vote(const struct world *w)
     uint32_t epochs = 0;
 
     for (const struct server *s = w->servers; s < w->servers + w->count; s++)
-        epochs |= (uint32_t)(s->stance == STANCE_VOTES && !s->is_unaware) << s->epoch;
+        epochs |= (uint32_t)(s->stance == STANCE_VOTES) << s->epoch;
     return mask_count(epochs) > 1;
 }
 
@@ -304,9 +294,9 @@ static void print(const struct world *w)
         const struct epoch_report r = report_of(w, i);
         const struct server *s = &w->servers[i];
 
-        printf("%u %c%s%s%s%s%s | ", s->epoch, s->is_up ? "??wcv"[s->stance] : '-',
-               s->is_unaware ? " 0.4" : "", r.is_voter ? "" : " spare", r.founded ? " founded" : "",
-               r.served ? " served" : "", r.led ? " led" : "");
+        printf("%u %c%s%s%s%s | ", s->epoch, s->is_up ? "??wcv"[s->stance] : '-',
+               r.is_voter ? "" : " spare", r.founded ? " founded" : "", r.served ? " served" : "",
+               r.led ? " led" : "");
     }
     printf("side %x\n", w->side);
 }
@@ -316,7 +306,7 @@ const char *epoch_model_run(struct epoch_faults faults, uint64_t seed, bool prin
 {
     struct world w = {.faults = faults, .tally = tally};
     /* Otherwise two may lead until one side has asked again. */
-    bool is_strict = !faults.partitions && !faults.one_sided && (!faults.unaware || faults.serving);
+    bool is_strict = !faults.partitions && !faults.one_sided;
     struct prng p;
 
     prng_init(&p, seed);

@@ -13,7 +13,6 @@ struct epoch_faults {
     bool serving; /* the first epoch has a leader at the beginning */
     bool crashes, partitions;
     bool one_sided; /* some servers lack addresses of other epochs */
-    bool unaware;   /* some seats of the first epoch run 0.4.0 */
 };
 
 struct epoch_tally {

@@ -31,7 +31,6 @@ static void test_epochs__servers_that_reach_each_other_lead_one_epoch(void)
 static void test_epochs__a_serving_cell_outlives_what_starts_beside_it(void)
 {
     check_paths((struct epoch_faults){.serving = true});
-    check_paths((struct epoch_faults){.serving = true, .unaware = true});
 }
 
 static void test_epochs__one_is_left_when_a_partition_heals(void)
@@ -42,12 +41,6 @@ static void test_epochs__one_is_left_when_a_partition_heals(void)
 static void test_epochs__it_suffices_that_one_side_knows_the_address(void)
 {
     check_paths((struct epoch_faults){.crashes = true, .one_sided = true});
-}
-
-static void test_epochs__seats_of_0_4_take_part(void)
-{
-    check_paths((struct epoch_faults){.crashes = true, .unaware = true});
-    check_paths((struct epoch_faults){.crashes = true, .unaware = true, .partitions = true});
 }
 
 enum fate { VOTES, WAITS, EXITS };
@@ -158,7 +151,6 @@ int main(int argc, char **argv)
         TEST(test_epochs__a_serving_cell_outlives_what_starts_beside_it),
         TEST(test_epochs__one_is_left_when_a_partition_heals),
         TEST(test_epochs__it_suffices_that_one_side_knows_the_address),
-        TEST(test_epochs__seats_of_0_4_take_part),
         TEST(test_epochs__both_sides_follow_the_table),
         TEST(test_epochs__copies_of_running_servers_need_a_witness),
         TEST(test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_replace),

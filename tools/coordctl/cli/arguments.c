@@ -211,17 +211,7 @@ struct getopt_form {
     struct option names[ROWS_MAX + 1];
 };
 
-static bool is_offered(const struct option_row *row, int argc, char **argv)
-{
-    bool offered = row->shortest == 0;
-    for (int i = 1; !offered && i < argc; i++)
-        offered =
-            strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, row->name, row->shortest) == 0;
-    return offered;
-}
-
-static void describe(const struct arguments_form *form, const char *prefix, int argc, char **argv,
-                     struct getopt_form *ret)
+static void describe(const struct arguments_form *form, const char *prefix, struct getopt_form *ret)
 {
     memset(ret, 0, sizeof(*ret));
     char *letter = ret->letters;
@@ -230,8 +220,6 @@ static void describe(const struct arguments_form *form, const char *prefix, int 
     uint32_t count = 0;
     const struct option_row *row;
     for (size_t i = 0; (row = arguments_option(form, i)) != NULL; i++) {
-        if (!is_offered(row, argc, argv))
-            continue;
         int has_argument = row->argument == NULL ? no_argument : required_argument;
         ret->names[count++] = (struct option){row->name, has_argument, NULL, ROW_BASE + (int)i};
         if (row->letter != 0) {
@@ -306,7 +294,7 @@ static bool parse_options(struct arguments *a, const struct arguments_form *form
 {
     struct getopt_form described;
     bool given[ROWS_MAX] = {false};
-    describe(form, prefix, argc, argv, &described);
+    describe(form, prefix, &described);
     opterr = 0;
     optind = 0; /* a GNU extension: forget the last run altogether */
     for (;;) {

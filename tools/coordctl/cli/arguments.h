@@ -33,9 +33,7 @@ enum option_kind {
 
 struct option_row {
     const char *name;
-    char letter; /* 0: none */
-    /* An abbreviation needs this many letters, so that those of older options stay unique. */
-    uint8_t shortest;
+    char letter;        /* 0: none */
     bool replaces_path; /* with it, the first operand is left out */
     bool own_process;   /* with it, the shell runs the command as a child process */
     bool extends_path;  /* with it, the path is a prefix, and the shell leaves a final slash */

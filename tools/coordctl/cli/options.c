@@ -41,22 +41,19 @@ static const struct option_row option_cell = {
     SETS(OPTION_TEXT, cell),
     .argument = "NAME",
     .help = "if the servers have several (default $COORD_CELL, or else\n"
-            "their default); a path /ls/NAME/... names its cell itself",
-    .shortest = 2};
+            "their default); a path /ls/NAME/... names its cell itself"};
 static const struct option_row option_tls_dir = {
     .name = "tls-dir",
     .own_process = true,
     SETS(OPTION_TEXT, tls_dir),
     .argument = "DIR",
-    .help = "connect with TLS and these files (default $COORD_TLS)",
-    .shortest = 3};
+    .help = "connect with TLS and these files (default $COORD_TLS)"};
 static const struct option_row option_tls_server_name = {
     .name = "tls-server-name",
     .own_process = true,
     SETS(OPTION_TEXT, server_name),
     .argument = "NAME",
-    .help = "in the members' certificates (default $COORD_SERVER_NAME)",
-    .shortest = 3};
+    .help = "in the members' certificates (default $COORD_SERVER_NAME)"};
 static const struct option_row option_deadline = {
     .name = "deadline",
     SETS(OPTION_DURATION, deadline_ms),

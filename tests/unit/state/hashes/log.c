@@ -9,6 +9,14 @@
 
 enum { BATCHES = 1000, BYZANTINE_EVERY = 4 };
 
+static bool names_later_kind(const Coord__V1__Quota *c)
+{
+    bool later = false;
+    for (size_t i = 0; i < c->n_limits; i++)
+        later |= (uint32_t)c->limits[i]->kind >= QUOTA_FIRST_KINDS;
+    return later;
+}
+
 /* What the released leaders do in coordd/service/level.c. False: they refuse the command. */
 static bool fit_to_level(Coord__V1__Command *c, uint32_t level)
 {
@@ -31,8 +39,7 @@ static bool fit_to_level(Coord__V1__Command *c, uint32_t level)
         c->open_session->witnessed = c->open_session->zookeeper = false;
     if (level < 3 && op == COORD__V1__COMMAND__OP_FORCE_UNLOCK)
         c->force_unlock->generation = 0;
-    return level >= 4 || op != COORD__V1__COMMAND__OP_SET_QUOTA ||
-           !quota_names_later_kind(c->set_quota);
+    return level >= 4 || op != COORD__V1__COMMAND__OP_SET_QUOTA || !names_later_kind(c->set_quota);
 }
 
 static void apply(struct log_run *run, struct replay *r, enum entry_kind kind, struct slice entry)

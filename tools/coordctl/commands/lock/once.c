@@ -17,7 +17,6 @@ enum { EXIT_CODE_MAX = 255, RECORD_PAUSE_MS = 250 };
 
 const struct option_row option_once_at = {
     .name = "once-at",
-    .shortest = 2,
     .own_process = true,
     .kind = OPTION_TEXT,
     .argument = "SCHEDULE",
@@ -31,7 +30,6 @@ const struct option_row option_zone = {.name = "zone",
                                        .help = "the time zone of --once-at, such as Europe/Berlin\n"
                                                "(default: TZ, or else the machine's)"};
 const struct option_row option_tries = {.name = "tries",
-                                        .shortest = 3,
                                         .kind = OPTION_NUMBER,
                                         .argument = "N",
                                         .needs = &option_once_at,
@@ -41,7 +39,6 @@ const struct option_row option_tries = {.name = "tries",
                                             "callers (default: no limit)"};
 const struct option_row option_once_per = {
     .name = "once-per",
-    .shortest = 2,
     .own_process = true,
     .kind = OPTION_DURATION,
     .argument = "DURATION",
@@ -50,7 +47,6 @@ const struct option_row option_once_per = {
     .minimum_ms = 1,
     .maximum_ms = INT64_C(366) * UNITS_DURATION_MS_MAX};
 const struct option_row option_once_for = {.name = "once-for",
-                                           .shortest = 2,
                                            .own_process = true,
                                            .kind = OPTION_TEXT,
                                            .argument = "TIME",
@@ -59,7 +55,6 @@ const struct option_row option_once_for = {.name = "once-for",
                                                "2027-03-28T03:00+02:00; the default zone is UTC"};
 const struct option_row option_skip_code = {
     .name = "skip-code",
-    .shortest = 2,
     .kind = OPTION_NUMBER,
     .argument = "N",
     .help = "exit with N, and not with 0, if the tick is skipped"};

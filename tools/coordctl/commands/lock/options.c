@@ -14,7 +14,6 @@ const struct option_row option_delay = {
     .maximum_ms = 60000};
 const struct option_row option_transient = {
     .name = "transient",
-    .shortest = 3,
     .kind = OPTION_SWITCH,
     .help = "remove the node with its last holder and waiter, unless\n"
             "it has content or children"};
@@ -32,10 +31,8 @@ const struct option_row option_contain = {
     .name = "contain",
     .kind = OPTION_SWITCH,
     .help = "run CMD in a PID namespace, if the system allows it"};
-const struct option_row option_no_daemons = {.name = "no-daemons",
-                                             .shortest = 4,
-                                             .kind = OPTION_SWITCH,
-                                             .help = "end the daemons that CMD starts, too"};
+const struct option_row option_no_daemons = {
+    .name = "no-daemons", .kind = OPTION_SWITCH, .help = "end the daemons that CMD starts, too"};
 const struct option_row option_value = {.name = "value",
                                         .kind = OPTION_TEXT,
                                         .argument = "VALUE",

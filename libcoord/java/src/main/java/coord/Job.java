@@ -113,13 +113,6 @@ final class Job {
     if (response.status() == success) {
       return response;
     }
-    CoordException refusal = cell.gateway.refusal(path, response);
-    if (response.status() == 404 && refusal.code().equals(CoordException.INVALID)) {
-      throw new CoordException(
-        CoordException.UNSUPPORTED,
-        "\"" + path + "\": a scheduled job needs a gateway of release 0.8 or later"
-      );
-    }
-    throw refusal;
+    throw cell.gateway.refusal(path, response);
   }
 }
