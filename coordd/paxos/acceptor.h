@@ -38,7 +38,7 @@ struct acceptor {
     uint64_t sequence;    /* the last handed out */
     bool sequence_open;   /* ... in the step under way */
     bool full;            /* the storage had no space: nothing new is taken */
-    bool promise_unsaved; /* only rows record it, as release 0.1 can leave them */
+    bool promise_unsaved; /* only rows record it, as in some directories of level 1 */
     struct blob *record;  /* the member_record handed out last, or NULL */
     uint32_t record_level;
 };

@@ -200,7 +200,7 @@ void rollback_on_link(struct paxos *p, uint32_t peer, bool up, struct paxos_effe
     if (!empty)
         send_table(p, 1u << peer, out);
     if (p->rollback.table.verdict == ROLLBACK_UNCONFIRMED)
-        (void)paxos_effects_send(out, 1u << peer, MESSAGE_PROBE); /* release 0.1 answers it too */
+        (void)paxos_effects_send(out, 1u << peer, MESSAGE_PROBE);
 }
 
 void rollback_on_positions(struct paxos *p, uint32_t from, const struct message *m,
@@ -277,7 +277,7 @@ void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
 
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m)
 {
-    /* Release 0.1 never sets `unlogged`. Below the barrier, such a follower may hold rows of older
+    /* Below the barrier, a follower may hold rows of older
      * ballots. */
     bool logged = !m->unlogged && m->held >= p->leader.barrier_slot;
 

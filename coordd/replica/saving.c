@@ -46,7 +46,7 @@ static struct blob *about_now(const struct replica *r, uint64_t slot)
     return written;
 }
 
-/* Returns the barrier of a loaded checkpoint. Release 0.1 saves it only in the state. It is not
+/* Returns the barrier of a loaded checkpoint. Old ones have it only in the state. It is not
  * taken from a state that is known to be wrong, because too high a ballot would discard chosen
  * values. */
 static uint64_t barrier_of(const struct replica *r, const struct checkpoint_about *about)

@@ -28,8 +28,7 @@
 enum {
     /* A message from a client; a larger one ends its stream with RESOURCE_EXHAUSTED. */
     RPC_CLIENT_MESSAGE_BYTES_MAX = 4 * 1024 * 1024,
-    /* A message between replicas; a larger one breaks the link. Paxos stays below 8 MiB, which is
-     * the bound of releases 0.1 and 0.2. */
+    /* A message between replicas; a larger one breaks the link. Paxos stays below 8 MiB. */
     RPC_PEER_MESSAGE_BYTES_MAX = (8 * 1024 + 128) * 1024,
     /* Clients' streams at one time, one for each session and one for each connection's
      * KeepAlives; one more is refused with RESOURCE_EXHAUSTED. All cells share this bound and the

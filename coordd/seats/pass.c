@@ -24,7 +24,7 @@ void pass_init(struct pass *p, const struct serve_config *config, struct epoch_p
         p->settings =
             hash_bytes(p->settings + c->seats[i].id, slice_of_string(c->seats[i].address));
     }
-    /* This adds 0 for a memory cell with FOUNDING_EMPTY, so its hash is that of release 0.3. */
+    /* This adds 0 for a memory cell with FOUNDING_EMPTY, as the hash of 0.12.0 does. */
     p->settings += 2 * (uint64_t)c->founding + !c->in_memory;
 }
 

@@ -115,8 +115,8 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
-    /* All servers must give the same answer, so this is the text of release 0.3.0. For a
-     * transient lock, the library tells the user the real cause. */
+    /* All servers must give the same answer, so this text stays. The library tells the user the
+     * real cause. */
     if (level_needed(c) > status_members(sv)->level)
         return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;

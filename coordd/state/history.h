@@ -22,7 +22,7 @@ struct past_event {
     uint32_t offset; /* of the path, in `paths` */
     uint16_t length;
     uint8_t kind; /* enum state_event_kind */
-    /* Stored only by a Byzantine cell. Else the record and its hash are those of 0.1.0. */
+    /* Stored only by a Byzantine cell. Else the record and its hash are those of level 1. */
     bool not_elected : 1;
     bool was_free : 1;
     /* Not saved: state_history_superseded keeps its answers here. */

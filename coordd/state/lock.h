@@ -89,7 +89,7 @@ struct claim_terms {
 bool lock_is_free_for(const struct node *node, Coord__V1__LockMode mode, bool stops,
                       bool overtakes);
 /* The first claim of the line that waits behind an applicant and behind all stops, or NULL. It is
- * a waiter of 0.3.0, and a stop behind it would let it pass those applicants. */
+ * a waiter that admits itself, and a stop behind it would let it pass those applicants. */
 struct claim *lock_first_in_turn(const struct lock *lock);
 /* Moves `first` and all waiters after it behind `stop`, which is the last. They keep their order.
  */

@@ -161,7 +161,7 @@ void quota_put_key(const struct quota *q, struct buffer *key)
     buffer_put(key, q->name.data, q->name.length);
 }
 
-/* Returns how many limits the record has. A quota that release 0.2 supports gets that release's
+/* Returns how many limits the record has. A quota that level 3 supports gets that level's
  * encoding. */
 static int stored_kinds_count(const uint64_t limits[QUOTA_KINDS])
 {

@@ -165,8 +165,8 @@ enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c, const s
     enum err e = choose(step, &v, c->path, path);
     if (e != ERR_OK || node == NULL || node->lock == NULL)
         return e;
-    /* A permit is free, so a client of 0.3.0 that holds the gate to choose one will soon release
-     * it. A try must not get LOCK_HELD for that reason. */
+    /* A permit is free, so a client that holds the gate to choose one itself will soon release it.
+     * This answer is stored and hashed. */
     const struct list *holder = list_first(&node->lock->holders);
     if (!c->wait && holder != NULL && !container_of(holder, struct claim, place)->stops)
         return step_refuse(step, ERR_UNSUPPORTED, "permits: an older client holds the queue");

@@ -3,8 +3,8 @@
  * Permit K of N is the exclusive lock of the child "permit-K-of-N". The lock of the semaphore's own
  * node is its gate. A request for a permit waits there as an applicant, and then moves to the
  * lowest free permit. Nobody is admitted while the gate is held or delayed. So an operator can stop
- * admissions by locking the gate. Clients of 0.3.0 hold it while they choose a permit, and so can
- * share a semaphore with newer ones.
+ * admissions by locking the gate. In old log entries, clients also hold it while they choose a
+ * permit themselves.
  *
  * Invariant: between commands, a semaphore is full if lock_is_headed is true for its gate. */
 #ifndef COORD_STATE_SEMAPHORE_H

@@ -1,8 +1,8 @@
 /* positions_file.h - the file `positions`: the replica's table for rollback detection
  * (coordd/paxos/rollback.h), and a stamp that shows whether the file was copied.
  *
- * It is one sector, written in place, and separate from log.db so that release 0.1 still opens
- * the directory. A missing or damaged file counts as an empty table. */
+ * It is one sector, written in place, and separate from log.db. A missing or damaged file counts as
+ * an empty table. */
 #ifndef COORD_STORAGE_POSITIONS_FILE_H
 #define COORD_STORAGE_POSITIONS_FILE_H
 
@@ -19,7 +19,7 @@ struct positions_file {
     int fd;
     uint64_t incarnation, stamp;
     /* The file had the running mark when it was opened: a server did not stop cleanly, or the file
-     * was copied while one ran. Releases up to 0.4.0 never write that mark. */
+     * was copied while one ran. Files of old directories lack that mark. */
     bool was_running;
 };
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The numbers are sent. Releases up to 0.3.0 send none, which reads as FITNESS_COUNTS. */
+/* The numbers are sent. */
 enum fitness {
     FITNESS_COUNTS,
     FITNESS_NO_LEADER,

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 /* In the handle of a lock that is no election's, so that whoever reads who holds a lock can
- * tell. Without it nothing is said: clients up to 0.1.0 never have it. */
+ * tell. Without it nothing is said: old locks and raw gRPC clients lack it. */
 #define HANDLE_ELECTS_NOBODY (UINT64_C(1) << 30)
 
 #endif

@@ -34,7 +34,7 @@ struct bft_alive {
     enum bft_suspicion suspicion;
     uint64_t decided, wall_ms;
     uint32_t convicted;
-    uint64_t stamps_ms[BFT_MEMBERS]; /* see clocks.c; release 0.3 sends none, so they are 0 */
+    uint64_t stamps_ms[BFT_MEMBERS]; /* see clocks.c; 0 if the message has none */
 };
 
 struct bft_new_view {

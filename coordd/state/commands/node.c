@@ -82,7 +82,7 @@ struct node *command_make_node(struct step *step, const char *path, bool transie
 {
     struct slice rest, component, shown = step->stat;
     struct node *node = node_deepest(step->state, slice_of_string(path), &rest);
-    /* The events of 0.4.0 lack the flag, and Byzantine members must send equal bytes. */
+    /* The events of level 5 lack the flag, and Byzantine members must send equal bytes. */
     bool shows_flag =
         !is_byzantine(step->state) || state_level(step->state) >= STATE_OVERTAKES_LEVEL;
     if (rest.length > 0)

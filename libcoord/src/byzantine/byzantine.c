@@ -159,7 +159,7 @@ static void warn_of_admission(coord_status *s, const struct agreed_status *t)
         if (t->of[i] == NULL || strcmp(own, admitted_by(t->of[model])) == 0)
             continue;
         if (own[0] == '\0')
-            survey_warn(s, "tls", i + 1, "give it the file, which needs release 0.10.0 or later",
+            survey_warn(s, "tls", i + 1, "give it the file",
                         "member %u has no admitted.txt, unlike member %u, so it admits anybody "
                         "whom the CA certifies",
                         i + 1, model + 1);

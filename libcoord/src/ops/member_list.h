@@ -6,8 +6,7 @@
 
 #include "libcoord/src/session/session.h"
 
-/* Returns the member list as one server knows it. For a server of 0.1.0, that is its founders, at
- * level 1. */
+/* Returns the member list as one server knows it. */
 coord_member_list *member_list_new(const Coord__V1__MemberStatus *from);
 /* Merges an answer into *list, which may be NULL: keeps the newer list, and what each member
  * reported about itself. `leads`: the answer is from the latest leader seen so far. */

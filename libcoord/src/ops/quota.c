@@ -65,7 +65,7 @@ coord_error coord_quota_set_async(coord_session *session, const char *path, cons
     return call_run(c, set(c, session, path, who, limits, limits_count, deadline_ms));
 }
 
-/* Copies a quota. Programs of release 0.2 index tables by the kinds in `limits`, so newer kinds are
+/* Copies a quota. Programs may index tables by the kinds in `limits`, so newer kinds are
  * stored after `limits_count`, up to an entry of the kind LIMITS_MAX. Unknown kinds are left
  * out. */
 static void take_quota(coord_quota *q, const Coord__V1__Quota *from)

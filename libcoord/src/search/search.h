@@ -144,7 +144,7 @@ struct client_search {
     uint32_t given_count;
     bool has_cell, is_byzantine;
     uint32_t round_trip_ms; /* 0 for a nearby cell */
-    bool members_forward;   /* the members are assumed to forward, as they do from 0.5.0 on */
+    bool members_forward;   /* the members are assumed to forward */
 
     struct remote *leader;       /* where the next session or call asks first */
     struct remote *named_leader; /* the leader that search_note_leader recorded last */

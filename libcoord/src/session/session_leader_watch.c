@@ -7,7 +7,7 @@
  * An open session without calls or watches asks nobody. Its next KeepAlive finds the silence. */
 #include "libcoord/src/session/session_internal.h"
 
-/* Returns whether the session can look for a successor. A leader before 0.4.0 names no term, so no
+/* Returns whether the session can look for a successor. If its leader has named no term, no
  * other term is known to be later. */
 static bool can_follow(const struct client_session *s)
 {
