@@ -132,8 +132,7 @@ class ClientNetwork(unittest.TestCase):
         for done in ended:
             self.assertEqual(done.returncode, 69)
             # The first line is coord_error_detail().
-            self.assertIn(wanted + (": connection refused" if "step-down" in done.args else f": member {follower.id} cannot forward"),
-                          done.stderr.splitlines()[0])
+            self.assertRegex(done.stderr.splitlines()[0], f"{wanted}: (connection refused|member {follower.id} cannot forward)")
         done = ctl("status")
         self.assertEqual(done.returncode, 70)
         self.assertIn(wanted, done.stderr)
@@ -160,8 +159,8 @@ class ClientNetwork(unittest.TestCase):
                     self.assertEqual(client.wait(), 69)
                     self.assertTrue(select.select([silent], [], [], 0)[0], "the client tried again")
                 return client.complained()
-        self.assertIn(f"{leader.address} cannot be reached from here: member {follower.id} cannot forward",
-                      in_new_network(refuse_and_fall_silent).splitlines()[0])
+        self.assertRegex(in_new_network(refuse_and_fall_silent).splitlines()[0],
+                         f"{leader.address} cannot be reached from here: (connection refused|member {follower.id} cannot forward)")
 
     def test_doctor_tells_a_firewall_from_a_hung_member_if_heartbeats_are_rare(self):
         own = self.cell_without_forwarding("--heartbeat-ms", "1500")

@@ -300,6 +300,7 @@ class Programs(unittest.TestCase):
     """Each of these is one of (servers, program): both old; then one or both new."""
 
     OLD = release.LAST
+    closed: int  # a port on which nobody listens
     PROGRAMS = {"everything": 140, "added_in_0_2": 40, "added_in_0_3": 20}  # each prints more lines than that
 
     @classmethod
@@ -308,6 +309,7 @@ class Programs(unittest.TestCase):
         cls.old = cls.enterClassContext(
             cell.Cell(members=3, program=cls.OLD.coordd, options=cell.STEADY))
         cls.new = cls.enterClassContext(cell.Cell(members=3, options=cell.STEADY))
+        cls.closed = cell.free_ports(1)
 
     def compile(self, name, source):
         program = os.path.join(self.new.top, name)
@@ -360,7 +362,6 @@ class Programs(unittest.TestCase):
 
     def test_a_script_is_told_what_it_was(self):
         """Exit codes, what stands alone on standard output, and fields of JSON."""
-        type(self).closed = cell.free_ports(1)
         with ThreadPoolExecutor() as pool:
             before, *others = pool.map(self.script, *zip(
                 (self.old, self.OLD.coordctl, "/oo"), (self.new, self.OLD.coordctl, "/no"),
