@@ -429,7 +429,7 @@ static bool delay_for_the_slow_reader(struct cluster *c, struct letter *l)
 /* A member with a storm of clients has its timers on time, and reads its links late. */
 static void test_election__a_slow_reader_does_not_stand_beside_a_rival(void)
 {
-    for (int turn = 0; turn < 4 * 20; turn++) {
+    for (int turn = 0; turn < 4 * 100; turn++) {
         struct cluster *c = cluster_new(5);
         int old = leader_of(c);
 
@@ -437,7 +437,7 @@ static void test_election__a_slow_reader_does_not_stand_beside_a_rival(void)
         cluster_run(c, 100 + turn);
         cluster_crash(c, old);
         slow_reader = (old + 1 + turn % 4) % 5;
-        slow_from_ms = 300 + 4 * (turn / 4);
+        slow_from_ms = 300 + 4 * (turn / 4 % 20);
         slow_by_ms = 20 + 30 * (turn % 7);
         crashed_ns = c->now_ns;
         first_ballot = 0;
