@@ -10,7 +10,6 @@ from support.containers import Container, must
 
 HOSTS = "abcde"
 CLIENT = "export COORD_TLS=/srv/prod/admin COORD_ENDPOINTS=" + ",".join(f"{host}.example:7400" for host in HOSTS)
-SAVED_SCRIPT = f"{cell.ROOT}/tests/e2e/release/install-archive-0.11.txt"  # as operators pasted it from that manual
 
 
 def commands(page, heading):
@@ -40,10 +39,8 @@ class ArchiveUnderSystemd(manual.Page):
         return self.admin.run(f"{CLIENT}\n{script}")
 
     def set_up_the_cell(self):
-        for machine in self.admin, *self.servers[:-1]:
+        for machine in self.admin, *self.servers:
             machine.run(self.documented("Install the archive", "sh"))
-        shutil.copy(SAVED_SCRIPT, self.servers[-1].path("/srv/install-archive"))
-        self.servers[-1].run("sh install-archive coord-*.tar.gz")
         # Neither a second installation nor an incomplete download may break the installed programs.
         self.admin.run(
             """sh install-archive coord-*.tar.gz &

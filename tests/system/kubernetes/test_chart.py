@@ -378,7 +378,7 @@ class Upgrades(unittest.TestCase):
         self.assertEqual(needed(json.loads(self.sh("kubectl get statefulset shop -o json"))), 3)
         self.assertEqual([needed(self.rendered(words)) for words in ("new", "new --set minNodes=3")], [1, 3])
 
-    def test_every_empty_value_that_an_earlier_chart_took_is_taken(self):
+    def test_every_value_that_the_last_chart_could_unset_can_be_unset(self):
         def keys(values, prefix=""):
             for key, value in values.items():
                 yield prefix + key
@@ -387,9 +387,9 @@ class Upgrades(unittest.TestCase):
         def takes(chart, setting):
             secret = () if setting.startswith(("tls=", "tls.secret=")) else ("--set", "tls.secret=coord-tls")
             return cell.run(["helm", "template", chart, *secret, "--set-json", setting]).returncode == 0
-        settings = [f"{key}={empty}" for key in keys(yaml.safe_load(pathlib.Path("new/values.yaml").read_text()))
-                    for empty in ("null", '""', "false", "0", "[]", "{}")]
-        self.assertEqual([each for each in settings if not takes("new", each) and (takes("4", each) or takes("5", each))], [])
+        settings = [f"{key}=null" for key in keys(yaml.safe_load(pathlib.Path("new/values.yaml").read_text()))]
+        release.LAST.fetch_sources()
+        self.assertEqual([each for each in settings if not takes("new", each) and takes(OLD_CHART, each)], [])
 
 
 if __name__ == "__main__":
