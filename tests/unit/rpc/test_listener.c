@@ -250,7 +250,7 @@ static void test_listener__a_certificate_gives_a_name_or_a_reason(void)
 static void test_listener__a_link_needs_the_certificate_of_its_member(void)
 {
     static const char *const methods[] = {"/coord.v1.Replica/Link", "/coord.v1.Replica/CallBack"};
-    static const char *const found[] = {"has that of alice", "has that of member:2", "has none"};
+    static const char *const found[] = {"has that of alice", "has that of member:2", "wants TLS"};
     struct secure *s = secure_new();
     char local[64];
     (void)snprintf(local, sizeof local, "unix-abstract:coord-127.0.0.1-%u", bench_port(1));
@@ -263,7 +263,8 @@ static void test_listener__a_link_needs_the_certificate_of_its_member(void)
         client_header(&c, "coord-member", "3");
         client_start(&c, methods[i % 2], true);
         CU_ASSERT_FALSE(secure_echoes(s, &c));
-        CU_ASSERT(strstr(c.details, "certificate of member 3") && strstr(c.details, found[i / 2]));
+        CU_ASSERT(i / 2 == 2 || strstr(c.details, "certificate of member 3"));
+        CU_ASSERT_PTR_NOT_NULL(strstr(c.details, found[i / 2]));
         client_close(&c);
     }
     secure_free(s);

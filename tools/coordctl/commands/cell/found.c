@@ -37,16 +37,18 @@ static void describe_source(const coord_status *s, bool is_json)
         return;
     }
     const coord_member_info *founder = s->list->members[0];
+    bool is_open = !founder->has_certificate || strcmp(founder->tls_setting, "allow") == 0;
     units_format_time(f->backup_time_ms, time);
     if (f->backup_file[0] == '\0')
-        print_line("no seat had a backup: the cell is empty");
+        print_line("no seat had a backup: the cell is empty%s",
+                   is_open ? ", and open to everybody who reaches it" : "");
     else
         print_line("restored the backup %s of seat %" PRIu32 ": made at %s, %" PRIu64
                    " bytes, %" PRIu64 " node%s",
                    f->backup_file, f->seat, time, f->backup_bytes, f->nodes_count,
                    f->nodes_count == 1 ? "" : "s");
-    if (!founder->has_certificate || strcmp(founder->tls_setting, "allow") == 0)
-        print_line("the cell does not require TLS, so it is open to everybody who reaches it");
+    if (is_open && f->backup_file[0] != '\0' && !f->has_access_lists)
+        print_line("the backup has no access list: the cell is open to everybody who reaches it");
     else if (!f->has_access_lists && strcmp(founder->tls_setting, "require") == 0)
         print_line("only operators have rights, and the user in the servers' setting first_admin");
     if (f->warning[0] != '\0')
