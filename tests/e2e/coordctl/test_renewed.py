@@ -2,6 +2,7 @@
 """`watch` and `leader --follow` go on when their session has expired."""
 
 import json
+import shutil
 import signal
 
 from support import cell, health
@@ -31,6 +32,25 @@ class Renewed(health.Case):
         self.assertLess(events[1]["revision"], events[3]["revision"])
         watch.signal(signal.SIGTERM)
         self.assertEqual(watch.wait(), 0)
+
+    @cell.full_only  # a client gives its session up only after a grace of 45 s
+    def test_both_end_if_another_cell_takes_the_address(self):
+        self.cell.ok("put", "/app", "old")
+        self.begin("elect", "/leader", "--value", "first").line()
+        both = self.begin("watch", "--ttl", "2s", "/app"), self.begin("leader", "--follow", "--ttl", "2s", "/leader")
+        for running in both:
+            running.line()
+            self.expire(running)
+        server = self.cell.server(1)
+        server.stop()
+        shutil.rmtree(server.directory)
+        server.init("cd" * 16, self.cell.members)
+        self.cell.start()
+        for running in both:
+            running.signal(signal.SIGCONT)
+        for running in both:
+            self.assertEqual(running.wait(90), 76)
+            self.assertIn("wrong cell", running.complained())
 
     def test_leader_follow_goes_on_with_the_present_leader(self):
         first = self.begin("elect", "/leader", "--value", "first")

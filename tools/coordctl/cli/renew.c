@@ -2,13 +2,15 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/cli/renew.h"
 
+#include <string.h>
+
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
 
 enum { PAUSE_MS = 250 };
 
-bool renew_session(struct cell *cell, const char *subject)
+int renew_session(struct cell *cell, const char *subject)
 {
     if (atomic_load(&cell->session_lost))
         text_message("%s: the session expired; going on in a new one", subject);
@@ -18,13 +20,16 @@ bool renew_session(struct cell *cell, const char *subject)
         coord_error error = cell_try_session(cell);
         signals_end_no_more();
         if (error == COORD_OK)
-            return true;
+            return RENEW_WANTED;
+        if (strstr(coord_error_detail(), "wrong cell") != NULL)
+            return text_fail(EXIT_LOST, "%s: the cell was replaced: %s", subject,
+                             coord_error_detail());
         if (error != printed)
             text_message("%s: %s (%s); retrying", subject, coord_error_text(error),
                          coord_error_detail());
         printed = error;
     }
-    return false;
+    return EXIT_DONE;
 }
 
 int renew_or_refuse(const struct cell *cell, const char *subject, coord_error error,

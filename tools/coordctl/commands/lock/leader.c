@@ -174,8 +174,8 @@ static int show_all(struct cell *cell, const struct arguments *a)
     struct follower f = {.a = a};
     pthread_mutex_init(&f.mutex, NULL);
     int code = follow_in_session(cell, &f, false);
-    while (code == RENEW_WANTED)
-        code = renew_session(cell, a->operands[0]) ? follow_in_session(cell, &f, true) : EXIT_DONE;
+    while (code == RENEW_WANTED && (code = renew_session(cell, a->operands[0])) == RENEW_WANTED)
+        code = follow_in_session(cell, &f, true);
     free(f.last);
     pthread_mutex_destroy(&f.mutex);
     return code;

@@ -357,9 +357,7 @@ int watcher_run(struct cell *cell, const struct arguments *a)
     if (code == EXIT_DONE)
         code = follow(cell, a, w);
     watcher_close(w);
-    while (code == RENEW_WANTED) {
-        if (!renew_session(cell, a->operands[0]))
-            return EXIT_DONE;
+    while (code == RENEW_WANTED && (code = renew_session(cell, a->operands[0])) == RENEW_WANTED) {
         w = watcher_new(cell, a);
         code = resume(w);
         if (code == EXIT_DONE)
