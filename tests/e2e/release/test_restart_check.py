@@ -147,6 +147,16 @@ class Installers(unittest.TestCase):
         wanted = [str(NOBODY), str(NOBODY), "none", "check", *OPTIONS["coordd"], "--config", f"{self.home}/coordd.conf"]
         self.assertEqual(done.stdout.splitlines(), wanted, done.stderr)
 
+    def test_the_check_of_a_server_that_has_joined_lacks_the_arguments_of_the_join(self):
+        words = "join", "--dir", "data", "--address", "d:7400", "--timeout=5s", "--tls", "off", "coord1.4.secret@a:7400"
+        running = self.enterContext(cell.Running(["sh", "-c", "echo; sleep infinity; :", *words]))
+        running.line()
+        (self.home / "coordd.pid").write_text(str(running.process.pid))
+        (self.home / "coordd").write_text('#!/bin/sh\necho "$@"\n')
+        (self.home / "coordd").chmod(0o755)
+        done = self.sh(f"{self.programs}/check-restart {self.home}/coordd")
+        self.assertEqual(done.stdout, "check --dir data --tls off\n", done.stderr)
+
 
 if __name__ == "__main__":
     may_mount = os.geteuid() == 0 and cell.run(["unshare", "--mount", "--net", "true"]).returncode == 0
