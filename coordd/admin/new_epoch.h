@@ -30,6 +30,7 @@ struct new_epoch {
     uint64_t time_s;   /* the next full second of this machine's clock */
     int64_t begins_ns; /* monotonic; the directory is not committed before this time */
     uint32_t wait_ms;  /* from new_epoch_plan; at least config->wait_ms */
+    bool was_used;     /* from new_epoch_plan: see state_is_unused */
     struct member_record record;
     struct epoch_losses losses;
     char why[SETTINGS_WHY_BYTES];

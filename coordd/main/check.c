@@ -76,6 +76,12 @@ static enum err check_directories(const struct serve_config *first, char *why)
     if (first->neighbours_count == 0 && first->seating.seats_count == 0 &&
         !stage_has_member(first->dir))
         return settings_refuse(why, "--dir: %.400s holds no member", first->dir);
+    struct store_identity own;
+    struct cell_config list;
+    if (first->neighbours_count == 0 && store_peek(first->dir, &own, &list) == STORE_OK &&
+        ((first->id != 0 && first->id != own.self) ||
+         (first->has_cell && memcmp(first->cell, own.cell, sizeof own.cell) != 0)))
+        return settings_refuse(why, "--dir: %.400s belongs to another member or cell", first->dir);
     enum err e = check_found_cells(first, why);
     return e == ERR_OK ? check_certificates(first, why) : e;
 }

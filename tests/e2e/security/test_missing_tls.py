@@ -149,6 +149,9 @@ class Certificates(Case):
             if not self.dir.exists():
                 self.init()
         self.certs.install(1, self.server.directory)
+        for other in ("--id", "2"), ("--cell", "cd" * 16):
+            done = cell.run([cell.COORDD, "check", "--dir", str(self.dir), *secure.REQUIRE, *other])
+            self.assertIn("another member or cell", done.stderr)
         self.serve(*secure.REQUIRE)
 
     def test_a_byzantine_cell_needs_no_setting(self):

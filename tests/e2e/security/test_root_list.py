@@ -90,6 +90,7 @@ class RootList(unittest.TestCase):
         own.ok("backup", backup)
         common = "--dir", server.directory, "--seat", "1", "--no-wait"
         server.stop()
+        pathlib.Path(server.directory, "new-cell").touch()  # as a founder has it whose leader set no list
         self.assertEqual(cell.run([cell.COORDD, "recover", "--force", *common]).returncode, 0)
         own.start()
         self.assertEqual(self.rights(own, bob), ["put", "ls", "backup"])
