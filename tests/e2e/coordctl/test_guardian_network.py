@@ -74,7 +74,7 @@ class FarCell(cell.Cell):
     """Its servers are near, and what is begun is far; what is run to its end is near."""
 
     def __init__(self, far):
-        super().__init__(options=cell.STEADY)
+        super().__init__(options=(*cell.STEADY, "--tls", "off"))
         self.far = far
         for server in self.servers:
             server.address = f"{NEAR}:{server.port}"

@@ -135,7 +135,7 @@ class Cells(WithCell):
         done = cell.run([cell.COORDD, "restore", "--dir", server.directory, "--address",
                          server.address, "--first", "--no-wait", backup])
         self.assertIn("kept locks (1)", done.stdout + done.stderr)
-        server.start()
+        server.start("--tls", "off")
         cell.until(lambda: self.cell.ctl("stat", "/a").returncode == 0, 30, "it serves")
         self.assertEqual(self.cell.json("status")["level"], cell.LEVEL)
         self.refused(1, "earlier epoch", "unlock", sequencer)
