@@ -7,8 +7,9 @@
 #include <stddef.h>
 
 /* What every reader says of another encoding, behind the name of the file or the line. */
-#define TEXT_FILE_ERROR                                                                         \
-    "is not UTF-8 text; convert the file with 'iconv -f ENCODING -t UTF-8', where ENCODING is " \
+#define TEXT_FILE_ERROR                                                                       \
+    "is not UTF-8 text; convert the file with 'iconv -f ENCODING -t UTF-8 FILE >NEW', where " \
+    "ENCODING is "                                                                            \
     "its present one, such as UTF-16 or CP1252"
 
 struct text_file {

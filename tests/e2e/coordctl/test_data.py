@@ -92,7 +92,7 @@ class Transfer(Case):
                 self.file.write_text(text + "\n", encoding)
                 done = own.ctl(*words)
                 self.assertNotEqual(done.returncode, 0, (words, encoding))
-                self.assertRegex(done.stderr, "is not UTF-8 text; .*'iconv -f ENCODING -t UTF-8'")
+                self.assertRegex(done.stderr, "is not UTF-8 text; .*'iconv -f ENCODING -t UTF-8 FILE >NEW'")
         self.assertEqual(exported("/encoded"), {"/encoded": b"old"})
 
     def test_a_folder_may_exceed_one_answer_and_one_transaction(self) -> None:

@@ -169,7 +169,7 @@ static void test_settings__another_encoding_and_binary_are_refused(void)
 {
     static const char16_t wide[] = u"\ufefflisten_on = a:1 # \u20ac\r\ncount = 9\r\n";
     CU_ASSERT_EQUAL(take_bytes(wide, sizeof wide - sizeof wide[0]), ERR_INVALID);
-    CU_ASSERT_PTR_NOT_NULL(strstr(why, "'iconv -f ENCODING -t UTF-8'"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(why, "'iconv -f ENCODING -t UTF-8 FILE >NEW'"));
     expect_file_refused("count = 9\n# caf\xe9\n", ":2: is not UTF-8 text");
     static const char binary[] = "count = 9\0 9";
     CU_ASSERT_EQUAL(take_bytes(binary, sizeof binary - 1), ERR_INVALID);
