@@ -21,7 +21,7 @@ enum { H2_BEGUN_BYTES_MAX = 256 * 1024 * 1024 };
 enum h2_outcome {
     H2_OK,
     H2_FAILED,
-    H2_REFUSED,         /* the call is safe to send again, as when a GOAWAY excludes it */
+    H2_REFUSED,         /* safe to send again: it never left, or a GOAWAY excludes it */
     H2_UNAUTHENTICATED, /* the gRPC status of that name, or a lasting TLS failure */
     H2_UNIMPLEMENTED,   /* the server does not know the method */
 };

@@ -67,6 +67,7 @@ add_executable(service-example EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/docs/examp
 target_link_libraries(service-example PRIVATE coord coord_flags)
 add_executable(keeper-user EXCLUDE_FROM_ALL ../../e2e/library/keeper_user.c)
 target_link_libraries(keeper-user PRIVATE coord coord_flags)
+coord_test(test_h2_refusals LIBS coord)
 coord_test(test_h2_turns LIBS coord)
 coord_test(test_h2_transfers LIBS coord)
 coord_test(test_session_over LIBS coord_session_bench)
