@@ -87,7 +87,7 @@ func (c *Cell) write(ctx context.Context, path string, r request, conditions []C
 	if err := checkPath(path); err != nil {
 		return response{}, err.about(path)
 	}
-	r.target, r.header, r.timeout = "/v1/nodes/"+url.PathEscape(path)+"?", http.Header{}, callTimeout
+	r.target, r.header, r.timeout = "/v1/nodes/"+escapePath(path)+"?", http.Header{}, callTimeout
 	for _, condition := range conditions {
 		condition(&r)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -83,7 +82,7 @@ func (v view[T]) read(ctx context.Context, c *Cell, path, known string) (*T, str
 	if err := checkPath(path); err != nil {
 		return nil, "", err
 	}
-	r := request{method: http.MethodGet, target: v.route + url.PathEscape(path), timeout: callTimeout}
+	r := request{method: http.MethodGet, target: v.route + escapePath(path), timeout: callTimeout}
 	if known != "" {
 		r.target += fmt.Sprintf("?wait_ms=%d", watchWait.Milliseconds())
 		r.header = http.Header{"If-None-Match": {known}}

@@ -90,13 +90,15 @@ function checkText(name, text) {
 }
 
 /**
- * The gateway checks the rest.
+ * A proxy would resolve "..", and so name another node. The gateway checks the rest.
  * @param {string} path
  */
 function checkPath(path) {
   checkText("path", path);
   if (!path.startsWith("/"))
     throw new CoordError("INVALID", `"${path}": path: must begin with a slash`);
+  if (path !== "/" && /\/\.{0,2}(\/|$)/.test(path))
+    throw new CoordError("INVALID", `"${path}": path: has a component that is empty, '.' or '..'`);
 }
 
 /**

@@ -24,6 +24,14 @@ const CALL_TIMEOUT = 30_000;
 const WATCH_WAIT = 20_000; // the gateway then answers even without a change
 
 /**
+ * What follows the last slash of a route. Proxies refuse or decode an escaped slash.
+ * @param {string} path
+ */
+function escapePath(path) {
+  return path.slice(1).split("/").map(encodeURIComponent).join("/");
+}
+
+/**
  * 0 if the ETag is not a gateway's. A proxy may have added W/.
  * @param {Response} response
  */
@@ -96,7 +104,7 @@ async function read(gateway, view, path, signal, known = "") {
   checkPath(path);
   const response = await gateway.send({
     method: "GET",
-    target: view.route + encodeURIComponent(path) + (known && `?wait_ms=${WATCH_WAIT}`),
+    target: view.route + escapePath(path) + (known && `?wait_ms=${WATCH_WAIT}`),
     headers: known ? { "if-none-match": known } : {},
     timeout: CALL_TIMEOUT,
     signal,
@@ -152,7 +160,7 @@ async function write(gateway, path, request, { ifGeneration, ifAbsent, ifHeld, s
     ...(ifGeneration !== undefined && { "if-match": `"${ifGeneration}"` }),
     ...(ifAbsent && { "if-none-match": "*" }),
   };
-  const target = NODE.route + encodeURIComponent(path) + fence;
+  const target = NODE.route + escapePath(path) + fence;
   const whole = { ...request, target, headers, signal, timeout: CALL_TIMEOUT };
   const response = await change(gateway, path, whole, (answer) =>
     request.method === "PUT"

@@ -400,6 +400,15 @@ class Features(Scene):
                          {(name, name, True) for name in names})
         self.assertIn("ready", [child["name"] for child in self.driver.call("children", "/").result()])
 
+    def test_a_proxy_finds_nothing_to_resolve_in_a_path(self):
+        for path in "/users/../admin", "/users/./a", "/users/..", "/users//a", "/users/", "//":
+            for op in "get", "children", "put", "delete", "lock":
+                self.assertEqual(self.driver.call(op, path).error(), "INVALID", (op, path))
+        self.assertEqual(self.proxy.exchanges, [])
+        self.driver.call("put", "/users/..a/b %2F").result()
+        self.driver.call("get", "/users/..a/b %2F").result()
+        self.assertEqual([one.target.rstrip("?") for one in self.proxy.exchanges], ["/v1/nodes/users/..a/b%20%252F"] * 2)
+
 
 class Closing(Scene):
     def test_closing_ends_campaigns_and_watches(self):

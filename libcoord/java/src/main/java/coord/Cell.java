@@ -404,7 +404,7 @@ public final class Cell implements AutoCloseable {
       .map(c -> c.value)
       .collect(Collectors.joining("&", "?", ""));
     Request request = gateway
-      .request(method, View.NODE.route() + Gateway.encode(path) + query, View.CALL_TIMEOUT)
+      .request(method, View.NODE.route() + Gateway.encodePath(path) + query, View.CALL_TIMEOUT)
       .body(body);
     Arrays.stream(conditions)
       .filter(c -> c.header != null)

@@ -108,12 +108,23 @@ final class Gateway {
     }
   }
 
-  /** The gateway checks the rest. */
+  /** A proxy would resolve "..", and so name another node. The gateway checks the rest. */
   static void checkPath(String path) {
     checkText("path", path);
     if (!path.startsWith("/")) {
       throw invalid("\"" + path + "\": path: must begin with a slash");
     }
+    for (String component : path.substring(1).split("/", -1)) {
+      boolean isEmpty = component.isEmpty() && !path.equals("/");
+      if (isEmpty || component.equals(".") || component.equals("..")) {
+        throw invalid("\"" + path + "\": path: has a component that is empty, '.' or '..'");
+      }
+    }
+  }
+
+  /** What follows the last slash of a route. Proxies refuse or decode an escaped slash. */
+  static String encodePath(String path) {
+    return encode(path.substring(1)).replace("%2F", "/");
   }
 
   static String encode(String text) {

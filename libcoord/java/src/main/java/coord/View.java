@@ -79,7 +79,7 @@ record View<T>(String route, T missing, Function<Gateway.Response, T> decode) {
   State<T> read(Gateway gateway, String path, String known, Lifetime lifetime)
     throws InterruptedException {
     Gateway.checkPath(path);
-    String target = route + Gateway.encode(path);
+    String target = route + Gateway.encodePath(path);
     Request request = known == null
       ? gateway.request("GET", target, CALL_TIMEOUT)
       : gateway
