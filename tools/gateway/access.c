@@ -120,26 +120,6 @@ static bool is_from_page(struct MHD_Connection *c)
     return web_header(c, "Origin") != NULL || (site != NULL && strcmp(site, "none") != 0);
 }
 
-/* If one of these headers were ignored, a write would lose its condition or store wrong bytes. */
-static enum MHD_Result check_header(void *context, enum MHD_ValueKind kind, const char *name,
-                                    const char *value)
-{
-    (void)kind;
-    struct exchange *x = context;
-    struct problem why;
-    bool is_condition = strcasecmp(name, "If-Match") == 0 || strcasecmp(name, "If-None-Match") == 0;
-    if (strpbrk(name, " \t") != NULL)
-        problem_set(&why, "%.200s: the name of a header must have no space", name);
-    else if (is_condition && strcmp(value, web_header(x->connection, name)) != 0)
-        problem_set(&why, "%s: is given twice", name);
-    else if (strcasecmp(name, "Content-Range") == 0)
-        problem_set(&why, "Content-Range: a node can only be written whole");
-    else
-        return MHD_YES;
-    answer_error(x, COORD_ERR_INVALID, why.text);
-    return MHD_NO;
-}
-
 /* RFC 9112, 3.2.2: an absolute target overrides the header. */
 static const char *host_of(const struct exchange *x)
 {
@@ -163,7 +143,5 @@ bool access_admits(struct exchange *x)
     else if (token == NULL && !is_own_host(host_of(x)))
         answer_error(x, COORD_ERR_PERMISSION,
                      "Host: must be localhost or a loopback address, as the gateway has no token");
-    else
-        (void)MHD_get_connection_values(x->connection, MHD_HEADER_KIND, check_header, x);
     return x->status == 0;
 }

@@ -107,8 +107,6 @@ static void dispatch(struct exchange *x, const char *method)
     unsigned status = request_parse(&text, &x->request, &why);
     if (status != MHD_HTTP_OK)
         answer_refusal(x, status, COORD_ERR_INVALID, why.text);
-    else if (web_header(x->connection, "Content-Range") != NULL)
-        answer_error(x, COORD_ERR_INVALID, "Content-Range: a node is written whole");
     else if (x->request.operation == OP_CLAIM || x->request.operation == OP_RELEASE)
         list_append(&gathered, &x->link);
     else
@@ -126,11 +124,11 @@ static bool admits_body(struct exchange *x, uint64_t bytes)
     return false;
 }
 
-static bool admits_headers(struct exchange *x)
+static bool admits_headers(struct exchange *x, const char *method)
 {
     const char *length = web_header(x->connection, "Content-Length");
     uint64_t bytes;
-    return access_admits(x) &&
+    return access_admits(x) && headers_admit(x, method) &&
            (length == NULL || !units_parse_u64(length, &bytes) || admits_body(x, bytes));
 }
 
@@ -150,7 +148,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *c, const
     struct exchange *x = *state;
     if (!x->has_headers) {
         x->has_headers = true;
-        if (admits_headers(x))
+        if (admits_headers(x, method))
             return MHD_YES;
         connection_linger(c);
     } else if (*piece_length > 0) {

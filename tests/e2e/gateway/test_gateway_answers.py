@@ -241,5 +241,39 @@ class Deployments(unittest.TestCase):
                 self.assertEqual(kubelet.getresponse().status, 200)
 
 
+class Bodies(Case):
+    def test_a_write_whose_body_or_condition_is_in_doubt_changes_nothing(self):
+        def put(headers, body):
+            head = "PUT /v1/nodes/doubt HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+            return raw(self.g.port, head + "".join(line + "\r\n" for line in headers) + "\r\n" + body).decode()
+
+        tag = self.g.ask("PUT", "/v1/nodes/doubt", b"old").tag
+        length, chunked, chunks = "Content-Length: 3", "Transfer-Encoding: chunked", "3\r\nnew\r\n0\r\n\r\n"
+        for named, body, *headers in (
+            ("Content-Length", ""),
+            ("Content-Length", "new"),
+            ("Content-Encoding", "new", length, "content-encoding: gzip"),
+            ("Content-Encoding", "new", length, "Content-Encoding: identity", "Content-Encoding: br"),
+            ("Content-Encoding", "new", length, "Content-Encoding:\r\n gzip"),
+            ("Transfer-Encoding", chunks, "Transfer-Encoding: gzip, chunked"),
+            ("one length", "new", "Content-Length: 0", length),
+            ("one length", chunks, length, chunked),
+            ("If-Match", "new", length, 'If-Match:\r\n "1"'),
+            ("If-Match", "new", "If-Match:\r\n\t1", length),
+            ("If-Match", "new", length, 'Accept: a\r\n If-Match:"1"'),
+            ("If-None-Match", "new", length, "If-None-Match:\r\n *"),
+        ):
+            with self.subTest(headers=headers):
+                self.assertRegex(put(headers, body), f"(?s)^HTTP/1.1 400 .*{named}")
+                self.assertEqual(self.g.ask("GET", "/v1/nodes/doubt").tag, tag)
+        for stored, body, *headers in (
+            (b"new", chunks, chunked),
+            (b"", "", "Content-Length: 0"),
+            (b"new", "new", length, "Content-Encoding: identity"),
+        ):
+            self.assertRegex(put(headers, body), "^HTTP/1.1 200 ")
+            self.assertEqual(self.g.ask("GET", "/v1/nodes/doubt").body, stored)
+
+
 if __name__ == "__main__":
     cell.main()
