@@ -63,9 +63,11 @@ static struct dispatch_item *outdated_by(struct dispatch *d, const struct dispat
 static bool has_value(const struct coord_watch *w, const Coord__V1__Event *event)
 {
     const Coord__V1__Stat *stat = event->stat;
+    bool is_write = event->kind == COORD__V1__EVENT__KIND__CREATED ||
+                    event->kind == COORD__V1__EVENT__KIND__CONTENT;
     return event->value.len > 0 ||
-           ((w->what & COORD_WATCH_VALUE) != 0 && stat != NULL && stat->content_bytes == 0 &&
-            stat->content_generation == event->revision);
+           ((w->what & COORD_WATCH_VALUE) != 0 && is_write && stat != NULL &&
+            stat->content_bytes == 0 && stat->content_generation == event->revision);
 }
 
 /* The oldest queued event of the watch becomes a RESYNC, and the others are dropped. In that
@@ -94,7 +96,8 @@ static void become_resync(struct dispatch *d, struct coord_watch *w, uint64_t re
                                   .revision = revision};
 }
 
-static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V1__Event *event)
+static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V1__Event *event,
+                                           bool with_value)
 {
     struct dispatch_item *i = dispatch_item_new();
     i->watch = w;
@@ -108,7 +111,7 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
                              .exists = event->stat != NULL};
     if (event->stat != NULL)
         stat_take(&i->event.stat, event->stat);
-    if (has_value(w, event)) {
+    if (with_value) {
         i->value = check_strndup(event->value.len > 0 ? (const char *)event->value.data : "",
                                  event->value.len);
         i->event.value = i->value;
@@ -136,9 +139,8 @@ static bool make_room(struct dispatch *d, struct dispatch_item *last, struct lis
     return true;
 }
 
-void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__Event *event)
+static void enqueue(struct dispatch *d, struct coord_watch *w, struct dispatch_item *i)
 {
-    struct dispatch_item *i = item_of_event(w, event);
     struct list dropped;
     list_init(&dropped);
     pthread_mutex_lock(&d->mutex);
@@ -151,4 +153,15 @@ void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__
     }
     pthread_mutex_unlock(&d->mutex);
     dispatch_items_free(&dropped);
+}
+
+void dispatch_event(struct dispatch *d, struct coord_watch *w, const Coord__V1__Event *event)
+{
+    enqueue(d, w, item_of_event(w, event, has_value(w, event)));
+}
+
+void dispatch_event_without_value(struct dispatch *d, struct coord_watch *w,
+                                  const Coord__V1__Event *event)
+{
+    enqueue(d, w, item_of_event(w, event, false));
 }

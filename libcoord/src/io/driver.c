@@ -298,11 +298,13 @@ static void publish_id(struct coord_session *s)
     pthread_mutex_unlock(&s->client->mutex);
 }
 
-static void watched(struct coord_session *s, const Coord__V1__Event *event)
+static void watched(struct coord_session *s, const Coord__V1__Event *event, bool is_overwritten)
 {
     struct coord_watch *w = session_watch(s, event->watch);
     if (w != NULL && w->take != NULL)
         w->take(w, event);
+    else if (w != NULL && is_overwritten)
+        dispatch_event_without_value(&s->client->dispatch, w, event);
     else if (w != NULL)
         dispatch_event(&s->client->dispatch, w, event);
 }
@@ -357,7 +359,7 @@ static void carry_out(struct coord_session *s, struct client_effect *e)
         call_answered((struct call *)(uintptr_t)e->token, e);
         break;
     case CLIENT_EFFECT_WATCHED:
-        watched(s, e->event);
+        watched(s, e->event, e->is_overwritten);
         break;
     case CLIENT_EFFECT_STATE:
         state_changed(s, e);

@@ -210,6 +210,7 @@ struct client_effect {
     struct buffer bytes;     /* owned by the list; a taker leaves BUFFER_INIT behind */
     const Coord__V1__Answer *answer;
     const Coord__V1__Event *event;
+    bool is_overwritten; /* of WATCHED: its empty content did not last to the end of its revision */
 };
 
 struct client_effects {

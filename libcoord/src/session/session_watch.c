@@ -331,6 +331,62 @@ void client_watch_event(struct client_session *s, const Coord__V1__Event *event)
         set_flag(s, w, &w->owes_resync, false);
 }
 
+static bool is_write(const Coord__V1__Event *e)
+{
+    return e->kind == COORD__V1__EVENT__KIND__CREATED || e->kind == COORD__V1__EVENT__KIND__CONTENT;
+}
+
+static bool is_empty_write(const struct client_effect *e)
+{
+    return e->kind == CLIENT_EFFECT_WATCHED && is_write(e->event) && e->event->stat != NULL &&
+           e->event->stat->content_bytes == 0;
+}
+
+struct later_change {
+    struct avl_node by_subject;
+    uint64_t watch, revision;
+    const char *path; /* borrowed; NULL for a RESYNC, which stands for the rest of its revision */
+};
+
+static int by_subject(const void *key, const struct avl_node *node)
+{
+    const struct later_change *a = key, *b = container_of(node, struct later_change, by_subject);
+    if (a->watch != b->watch)
+        return a->watch < b->watch ? -1 : 1;
+    if (a->revision != b->revision)
+        return a->revision < b->revision ? -1 : 1;
+    if (a->path == NULL || b->path == NULL)
+        return (a->path != NULL) - (b->path != NULL);
+    return strcmp(a->path, b->path);
+}
+
+/* The server leaves out a value that its revision overwrites, but an empty value looks the same.
+ * It must not say more, because the members of a Byzantine cell have to send equal bytes. */
+void client_watches_mark_overwritten(struct client_session *s)
+{
+    struct client_effect *list = s->out->list;
+    uint32_t first = 0, count = s->out->count;
+    while (first < count && !is_empty_write(&list[first]))
+        first++;
+    if (count - first < 2)
+        return;
+    struct later_change *changes = check_malloc((count - first) * sizeof *changes);
+    struct avl later = {0};
+    for (uint32_t i = count; i-- > first;) {
+        if (list[i].kind != CLIENT_EFFECT_WATCHED)
+            continue;
+        const Coord__V1__Event *e = list[i].event;
+        struct later_change *c = &changes[i - first];
+        *c = (struct later_change){.watch = e->watch, .revision = e->revision};
+        bool is_cut_off = avl_find(&later, c, by_subject) != NULL, is_changed = false;
+        c->path = e->kind == COORD__V1__EVENT__KIND__RESYNC ? NULL : e->path;
+        if (c->path == NULL || is_write(e) || e->kind == COORD__V1__EVENT__KIND__DELETED)
+            is_changed = avl_insert(&later, &c->by_subject, c, by_subject) != NULL;
+        list[i].is_overwritten = is_empty_write(&list[i]) && (is_cut_off || is_changed);
+    }
+    free(changes);
+}
+
 void client_watches_unlinked(struct client_session *s)
 {
     s->folder_position = s->folder_confirmed = 0;

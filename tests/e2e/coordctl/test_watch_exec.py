@@ -2,6 +2,7 @@
 """Each run of `watch --exec` gets a true state of its node, also if the event has none."""
 
 import itertools
+import json
 import os
 import pathlib
 import signal
@@ -61,6 +62,33 @@ class States(Watching):
             running, *first, "content /fast 1 ", "content /fast 0 ", "deleted /fast 0 ", "created /fast 1 "
         )
 
+    def test_a_raw_event_has_no_value_that_its_own_entry_overwrites(self):
+        self.cell.ok("mkdir", "/raw")
+        running, parent = (
+            self.enterContext(self.cell.begin("watch", "--value", "--json", option, "/raw"))
+            for option in ("-r", "--children")
+        )
+        running.line(0), parent.line(0)
+        self.txn('put /raw/a ""', 'put /raw/b ""', "put /raw/a one")
+        self.txn('put /raw/b ""', "delete /raw/b")
+        self.txn("put /raw/a two", 'put /raw/a ""')
+        self.cell.ok("elect", "/raw/leader", "--value", "host", "--", "true")
+        running.line(9), parent.line(4)
+        events = [(e["event"], e["path"], e["exists"], e.get("content")) for e in map(json.loads, running.lines())]
+        wanted = [
+            ("created", "/raw/a", True, None),
+            ("created", "/raw/b", True, ""),
+            ("content", "/raw/a", True, "one"),
+            ("content", "/raw/b", True, None),
+            ("deleted", "/raw/b", False, None),
+            ("content", "/raw/a", True, None),
+            ("content", "/raw/a", True, ""),
+            ("created", "/raw/leader", True, None),
+            ("content", "/raw/leader", True, "host"),
+        ]
+        self.assertEqual(events[1:10], wanted)
+        self.assertEqual([line for line in parent.lines()[1:] if "content" in json.loads(line)], [])
+
     def test_a_resync_has_the_state_with_and_without_value(self):
         self.cell.ok("put", "--parents", "/listed/node", "blue")
         generation = self.cell.json("stat", "/listed/node")["content_generation"]
@@ -71,7 +99,7 @@ class States(Watching):
         self.cell.ok("acl", "set", "/listed", "anyone=admin")
         self.assert_runs(with_value, "present /listed/node 1 blue", "resync /listed/node 1 blue")
         self.assert_runs(missing, "absent /listed/none 0 ", "resync /listed/none 0 ")
-        self.assert_runs(plain, *[f"1 {generation} "] * 2)
+        self.assert_runs(plain, *[f"1 {generation} blue"] * 2)
 
     def test_added_children_and_locked_descendants_have_their_own_content(self):
         names = [f"/top/{number}" for number in range(100)]
@@ -90,8 +118,8 @@ class States(Watching):
             self.cell.ok("put", f"/past/{name}", value)
         self.cell.ok("lock", "/past/b", "--", "true")
         of_b = "created /past/b 1 ", "lock-held /past/b 1 ", "lock-free /past/b 1 "
-        self.assert_runs(self.begin("--value", *since), "created /past/a 1 two", "content /past/a 1 two", *of_b)
-        self.assert_runs(self.begin(*since), "created /past/a 1 ", "content /past/a 1 ", *of_b)
+        for options in ("--value",), ():
+            self.assert_runs(self.begin(*options, *since), "created /past/a 1 two", "content /past/a 1 two", *of_b)
 
     def test_a_read_behind_a_full_queue_makes_no_value_go_back(self):
         self.txn("put /full 0", "put /full/other 0")

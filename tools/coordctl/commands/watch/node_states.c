@@ -36,7 +36,6 @@ struct reading {
 struct node_states {
     struct cell *cell;
     struct event_queue *queue;
-    bool with_value;
     void *known; /* owned; a tree of tsearch */
     size_t known_bytes;
     struct reading readings[READS_MAX];
@@ -115,43 +114,28 @@ static bool is_lock(const struct record *r)
 }
 
 /* Returns whether the record has its node's state. ret->value is borrowed from it. */
-static bool state_in(const struct node_states *s, const struct record *r, struct node_state *ret)
+static bool state_in(const struct record *r, struct node_state *ret)
 {
     bool is_missing = r->kind == COORD_EVENT_DELETED || r->kind == COORD_EVENT_CHILD_REMOVED ||
                       (r->kind == 0 && !r->exists);
-    bool sets_content = is_write(r) || r->kind == COORD_EVENT_CHILD_ADDED;
-    if (!is_missing && !(s->with_value ? r->value != NULL : r->exists || sets_content))
+    if (!is_missing && r->value == NULL)
         return false;
     *ret = (struct node_state){.revision = r->revision, .exists = !is_missing};
     if (!is_missing) {
-        ret->generation = sets_content ? r->revision : r->stat.content_generation;
+        ret->generation = is_write(r) ? r->revision : r->stat.content_generation;
         ret->value = r->value;
         ret->length = r->value_length;
     }
     return true;
 }
 
-/* Looks for the state in `event`, and then in the queue from `next` on.
- *
- * An empty write keeps its value even if the same revision overwrites it, as when an election
- * creates its node. So an empty value counts only once an event of a later revision has come. */
+/* Looks for the state in `event`, and then in the queue from `next` on. */
 static bool find_in_events(const struct node_states *s, const struct record *event, size_t next,
                            struct node_state *ret)
 {
-    bool is_empty = false;
-    for (const struct record *r = event; r != NULL; r = event_queue_at(s->queue, next++)) {
-        is_empty &= r->kind != COORD_EVENT_RESYNC;
-        if (is_empty && r->revision > ret->revision)
+    for (const struct record *r = event; r != NULL; r = event_queue_at(s->queue, next++))
+        if (r->revision >= event->revision && strcmp(r->path, event->path) == 0 && state_in(r, ret))
             return true;
-        if (r->revision < event->revision || strcmp(r->path, event->path) != 0)
-            continue;
-        is_empty &= !is_write(r);
-        if (!state_in(s, r, ret))
-            continue;
-        is_empty = r->kind != 0 && ret->value != NULL && ret->length == 0;
-        if (!is_empty)
-            return true;
-    }
     return false;
 }
 
@@ -215,8 +199,7 @@ static void ask(struct node_states *s, const struct record *event)
     r->path = memory_join(event->path, "", "");
     r->since = event->revision;
     char *address = walk_address(event->path);
-    coord_error error = (s->with_value ? coord_get_async : coord_stat_get_async)(
-        s->cell->session, address, COORD_FOREVER, on_answer, r);
+    coord_error error = coord_get_async(s->cell->session, address, COORD_FOREVER, on_answer, r);
     free(address);
     if (error != COORD_OK)
         on_answer(r, &(coord_result){.error = error});
@@ -310,10 +293,10 @@ coord_error node_states_find(struct node_states *s, const struct record *event, 
     return error;
 }
 
-struct node_states *node_states_new(struct cell *cell, struct event_queue *queue, bool with_value)
+struct node_states *node_states_new(struct cell *cell, struct event_queue *queue)
 {
     struct node_states *s = memory_resize(NULL, 1, sizeof(*s));
-    *s = (struct node_states){.cell = cell, .queue = queue, .with_value = with_value};
+    *s = (struct node_states){.cell = cell, .queue = queue};
     return s;
 }
 

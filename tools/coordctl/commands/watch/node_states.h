@@ -18,14 +18,14 @@ struct node_state {
     uint64_t revision; /* at which the node had this state */
     bool exists;
     uint64_t generation; /* of the content; 0 if the node is missing */
-    char *value;         /* owned; NULL if the node is missing, or without --value */
+    char *value;         /* owned; NULL if the node is missing */
     size_t length;
 };
 
 struct node_states;
 
 /* `cell` and `queue` are borrowed until node_states_free. */
-struct node_states *node_states_new(struct cell *cell, struct event_queue *queue, bool with_value);
+struct node_states *node_states_new(struct cell *cell, struct event_queue *queue);
 /* Close the queue first, because this waits for the library's thread. */
 void node_states_free(struct node_states *s);
 

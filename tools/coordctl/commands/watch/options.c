@@ -20,4 +20,4 @@ const struct option_row option_exec = {.name = "exec",
                                        .argument = "CMD",
                                        .help = "run CMD with sh for each event, one at a time"};
 const struct option_row option_with_value = {
-    .name = "value", .kind = OPTION_SWITCH, .help = "include the content"};
+    .name = "value", .kind = OPTION_SWITCH, .help = "print the content; --exec always gets it"};

@@ -31,6 +31,11 @@ struct watcher {
     bool told;                  /* to end, by a signal */
 };
 
+static bool wants_value(const struct arguments *a)
+{
+    return option_is_set(a, &option_with_value) || option_text(a, &option_exec) != NULL;
+}
+
 static const char *kind_word(const struct record *r, bool exists)
 {
     if (r->is_resync)
@@ -190,7 +195,7 @@ static int show_present(struct cell *cell, const struct arguments *a, const coor
 {
     const char *path = a->operands[0];
     struct record r = {.exists = stat->size != 0, .stat = *stat};
-    if (option_is_set(a, &option_with_value) && r.exists) {
+    if (wants_value(a) && r.exists) {
         void *content;
         coord_error error =
             coord_get(cell->session, path, a->deadline_ms, &content, &r.value_length, &r.stat);
@@ -212,7 +217,7 @@ static uint32_t what_of(const struct arguments *a)
     uint32_t what = COORD_WATCH_CONTENT | COORD_WATCH_LOCK;
     what |= option_is_set(a, &option_recursive) ? COORD_WATCH_SUBTREE : 0;
     what |= option_is_set(a, &option_children) ? COORD_WATCH_CHILDREN : 0;
-    what |= option_is_set(a, &option_with_value) ? COORD_WATCH_VALUE : 0;
+    what |= wants_value(a) ? COORD_WATCH_VALUE : 0;
     return what;
 }
 
@@ -263,7 +268,7 @@ static void reopen(struct watcher *w, struct present *p)
     coord_session *session = w->cell->session;
     sem_init(&p->answered, 0, 0);
     coord_error error =
-        option_is_set(a, &option_with_value)
+        wants_value(a)
             ? coord_get_async(session, a->operands[0], a->deadline_ms, on_present, p)
             : coord_stat_get_async(session, a->operands[0], a->deadline_ms, on_present, p);
     while (error == COORD_OK && sem_wait(&p->answered) != 0)
@@ -321,7 +326,7 @@ static struct watcher *watcher_new(struct cell *cell, const struct arguments *a)
     event_queue_init(&w->queue, paths_inside(a->operands[0]), a->deadline_ms);
     event_queue_set_waiting(&w->queue, !cell->in_shell);
     if (option_text(a, &option_exec) != NULL)
-        w->states = node_states_new(cell, &w->queue, option_is_set(a, &option_with_value));
+        w->states = node_states_new(cell, &w->queue);
     return w;
 }
 
