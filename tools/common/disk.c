@@ -3,9 +3,12 @@
 #include "tools/common/disk.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +18,8 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/stream.h"
+
+#define ACCESS_LIST "system.posix_acl_access"
 
 unsigned disk_type(struct place at)
 {
@@ -86,11 +91,34 @@ bool disk_equals(struct place at, const char *data, size_t length)
     return equal;
 }
 
+bool disk_is_current(struct place at, const struct rights *rights, const char *data, size_t length)
+{
+    struct stat s;
+    return fstatat(at.directory, at.name, &s, AT_SYMLINK_NOFOLLOW) == 0 &&
+           (!rights->has_mode || (s.st_mode & ALLPERMS) == rights->mode) &&
+           (!rights->has_user || s.st_uid == rights->user) &&
+           (!rights->has_group || s.st_gid == rights->group) && disk_equals(at, data, length);
+}
+
 bool disk_is_mount_point(struct place at)
 {
     struct statx s;
     return statx(at.directory, at.name, AT_SYMLINK_NOFOLLOW, 0, &s) == 0 &&
            (s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+/* Setting a list also sets the mode. Whoever opened the file under the old mode could read its
+ * content later, so the list admits only the owner until fchmod follows. */
+static void close_access_list(char *list, size_t length)
+{
+    struct posix_acl_xattr_entry entry;
+    for (size_t at = sizeof(struct posix_acl_xattr_header); at + sizeof(entry) <= length;
+         at += sizeof(entry)) {
+        memcpy(&entry, list + at, sizeof(entry));
+        if (le16toh(entry.e_tag) == ACL_MASK || le16toh(entry.e_tag) == ACL_OTHER)
+            entry.e_perm = 0;
+        memcpy(list + at, &entry, sizeof(entry));
+    }
 }
 
 static bool copy_attribute(int from, int to, const char *name)
@@ -99,32 +127,41 @@ static bool copy_attribute(int from, int to, const char *name)
     ssize_t length = fgetxattr(from, name, value, XATTR_SIZE_MAX);
     if (length < 0)
         (void)fremovexattr(to, name); /* the directory may have passed one on */
+    else if (strcmp(name, ACCESS_LIST) == 0)
+        close_access_list(value, (size_t)length);
     bool ok = length < 0 || fsetxattr(to, name, value, (size_t)length, 0) == 0 || errno == ENOTSUP;
     free(value);
     return ok;
 }
 
-static bool copy_permissions(struct place model, int to)
+static bool copy_permissions(struct place model, const struct rights *r, int to)
 {
     struct stat s;
     int from = openat(model.directory, model.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    bool ok = from >= 0 && fstat(from, &s) == 0 && fchown(to, s.st_uid, s.st_gid) == 0 &&
-              copy_attribute(from, to, "system.posix_acl_access") &&
-              copy_attribute(from, to, "security.selinux") && fchmod(to, s.st_mode & ALLPERMS) == 0;
+    bool ok =
+        from >= 0 && fstat(from, &s) == 0 &&
+        fchown(to, r->has_user ? r->user : s.st_uid, r->has_group ? r->group : s.st_gid) == 0 &&
+        copy_attribute(from, to, ACCESS_LIST) && copy_attribute(from, to, "security.selinux");
     disk_close(from);
-    return ok;
+    mode_t kept = r->has_user || r->has_group ? ACCESSPERMS : ALLPERMS; /* as with chown */
+    return ok && fchmod(to, r->has_mode ? r->mode : s.st_mode & kept) == 0;
 }
 
 bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
                  size_t length)
 {
     bool has_model = disk_type(model) == S_IFREG;
-    bool gets_mode = has_model || (rights != NULL && rights->has_mode);
+    const struct rights r = rights != NULL ? *rights : (struct rights){0};
+    bool gets_mode = has_model || r.has_mode;
+    /* A write would clear the set-user-ID bit that the file takes from its model. */
+    bool copies_last = has_model && !r.has_mode && !r.has_user && !r.has_group;
     int fd = openat(at.directory, at.name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                     gets_mode ? S_IRUSR | S_IWUSR : DEFFILEMODE);
-    bool ok = fd >= 0 && (has_model || rights == NULL || rights_give(rights, fd)) &&
-              stream_write(fd, data, length) && (!has_model || copy_permissions(model, fd)) &&
-              fsync(fd) == 0;
+    bool ok =
+        fd >= 0 &&
+        (copies_last || (has_model ? copy_permissions(model, &r, fd) : rights_give(&r, fd))) &&
+        stream_write(fd, data, length) && (!copies_last || copy_permissions(model, &r, fd)) &&
+        fsync(fd) == 0;
     disk_close(fd);
     return ok;
 }

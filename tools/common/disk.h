@@ -26,11 +26,14 @@ char *disk_read(struct place at, size_t bytes_max, size_t *ret_length);
 /* The same from a descriptor, which it closes. Accepts -1. */
 char *disk_drain(int fd, size_t bytes_max, size_t *ret_length);
 bool disk_equals(struct place at, const char *data, size_t length);
+/* Whether it is a file with this content, and with the mode and owner that `rights` gives. */
+bool disk_is_current(struct place at, const struct rights *rights, const char *data, size_t length);
 /* Of a directory; SIZE_MAX if it cannot be read. */
 size_t disk_count_names(struct place at);
 bool disk_is_mount_point(struct place at);
 /* Creates and syncs a new file. If `model` is a file, the new one gets its owner, mode, access
- * control list and security label; otherwise `rights`, unless that is NULL. */
+ * control list and security label. `rights` override those before the file has content, and may be
+ * NULL. */
 bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
                  size_t length);
 bool disk_create_directory(struct place at, const struct rights *rights);

@@ -1,7 +1,7 @@
-/* rights.h - the mode and owner that --mode and --owner give to new files and directories.
+/* rights.h - the mode and owner that --mode and --owner give to files and new directories.
  *
- * What they leave open is inherited from the umask and the directory. A zeroed struct sets nothing.
- */
+ * What they leave open is inherited from the replaced file, or from the umask and the directory. A
+ * zeroed struct sets nothing. */
 #ifndef COMMON_RIGHTS_H
 #define COMMON_RIGHTS_H
 

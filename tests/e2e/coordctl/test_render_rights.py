@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""watch --render beside other users and mounts: rights of new files, and commands of others."""
+"""watch --render beside other users and mounts: rights of files, and commands of others."""
 
 import contextlib
 import os
@@ -72,7 +72,7 @@ class Rights(unittest.TestCase):
             self.assertEqual(rights(keys / f"{name}s/deep"), rights(keys / "file"))
             self.assertEqual(rights(keys / f"{name}s"), rights(keys / "directory"))
 
-    def test_mode_and_owner_are_for_new_names_only(self):
+    def test_mode_and_owner_are_given_to_files_and_new_directories(self):
         user, group = (os.getuid(), os.getgid()) if NO_ROOT else (1234, 4321)
         options = ("--mode", "660", "--owner", f"{user}:{group}")
         put("/given", a="1", d_b="2")
@@ -84,11 +84,44 @@ class Rights(unittest.TestCase):
             self.assertEqual(rights(self.out / name), (mode, user, group, None), name)
         put("/given", a="3", c="4")
         self.once("-r", "/given", "--mode=0400", f"--owner=:{group}")
-        self.assertEqual(rights(self.out / "a"), (0o660, user, group, None))
+        self.assertEqual(rights(self.out / "a"), (0o400, user, group, None))
         self.assertEqual(rights(self.out / "c"), (0o400, os.getuid(), group, None))
         for bad in ("--mode=u+r", "--mode=648", "--mode=4755", "--mode=", "--owner=no such user",
                     "--owner=root:", "--owner=", "--owner=4294967295"):
             self.assertIn(bad.split("=", maxsplit=1)[0], self.once("/given/a", bad, code=2))
+
+    def test_mode_and_owner_hold_for_files_that_exist(self):
+        user, group = (os.getuid(), os.getgid()) if NO_ROOT else (1234, 4321)
+        put("/secret", a="new")
+        (self.top / "template").write_text("{{/secret/a}}")
+        forms = (self.out, "/secret/a"), (self.out, "--template=template"), (self.out / "a", "-r", "/secret")
+        for file, *source in forms:
+            file.parent.mkdir(exist_ok=True)
+            for old in "old", "new":
+                file.write_text(old)
+                self.once(*source, "--mode=600", f"--owner={user}", "--check", 'test -z "$(find "$1" -type f -perm /077)"')
+                self.assertEqual((file.read_text(), *rights(file)), ("new", 0o600, user, os.getgid(), None))
+                self.once(*source, f"--owner=:{group}")
+                self.assertEqual(rights(file), (0o600, user, group, None))
+                inode = file.stat().st_ino
+                self.once(*source, "--mode=600", f"--owner={user}:{group}", "--exec=false")
+                self.assertEqual(file.stat().st_ino, inode)
+                file.unlink()
+
+    def test_a_given_mode_limits_the_access_list_that_a_file_keeps(self):
+        def listed(mask, others):
+            entries = ((1, 6, -1), (2, 4, 1234), (4, 4, -1), (16, mask, -1), (32, others, -1))
+            return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries)
+
+        self.out.write_text("old")
+        try:
+            os.setxattr(self.out, ACCESS_LIST, listed(4, 4))
+        except OSError as error:
+            self.skipTest(f"no access control lists: {error}")
+        for value, options, wanted in ("1", (), listed(4, 4)), ("2", ("--mode=600",), listed(0, 0)):
+            put("/listed", a=value)
+            self.once("/listed/a", *options)
+            self.assertEqual(rights(self.out)[3], wanted)
 
     def test_an_obstacle_is_found_before_the_first_change(self):
         put("/blocked", a="1", z_x="1")

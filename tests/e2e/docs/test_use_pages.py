@@ -303,11 +303,11 @@ class Render(Page):
             cell.until(lambda: loaded.exists() and loaded.read_text() == "blue", 30, loaded)
         cell.until(lambda: not self.cell.json("locks")["locks"], 30, "both reloads have ended")
 
-    def test_mode_never_changes_a_file_that_exists(self):
+    def test_mode_holds_for_a_file_that_exists(self):
         self.put({"/app/config": "blue"})
         self._script("echo old >old.conf; chmod 644 old.conf; for file in old.conf new.conf; do "
                      "coordctl watch --once --mode 600 --render $file /app/config; done")
-        self.assertEqual(self._script("stat -c %a old.conf new.conf; cat old.conf"), "644\n600\nblue")
+        self.assertEqual(self._script("stat -c %a old.conf new.conf; cat old.conf"), "600\n600\nblue")
 
 
 class Grpc(Page):

@@ -143,7 +143,7 @@ static bool plan_file(struct folder *f, const struct tree *node, struct place at
     char *path = tree_path(parent, at.name);
     tree_set(&f->wanted, path, node->value, node->length);
     free(path);
-    return !disk_equals(at, node->value, node->length);
+    return !disk_is_current(at, f->rights, node->value, node->length);
 }
 
 static bool plan(struct folder *f, const struct tree *node, int directory, const char *path)

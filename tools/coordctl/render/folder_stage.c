@@ -114,7 +114,7 @@ static bool stage_changes(const struct folder *f, const struct tree *wanted,
             int below = disk_enter(e.at);
             ok = stage_changes(f, w, same, below, e.path, why);
             disk_close(below);
-        } else if (w->value == NULL || !disk_equals(e.at, w->value, w->length)) {
+        } else if (w->value == NULL || !disk_is_current(e.at, f->rights, w->value, w->length)) {
             ok = open_stage(directory, path, &stage, why) && can_delete(same, e, true, why) &&
                  write_new(f, w, e, stage, why);
         }

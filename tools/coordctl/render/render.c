@@ -94,7 +94,7 @@ static int read_nodes(struct render *r, struct problem *why)
     return cell_exit_code(error);
 }
 
-/* A start against an empty or wrong cell must not empty all lists of a good file. */
+/* A start against an empty or wrong cell must not empty all sections of a good file. */
 static bool cell_looks_empty(const struct render *r)
 {
     const struct tree *nodes = &r->mirror.nodes;
@@ -123,7 +123,8 @@ static bool install(struct render *r, bool *changed, struct problem *why)
     if (r->options->template_file == NULL)
         return unreadable_check(node, r->target.source, why) &&
                target_install(&r->target, node, m->revision, changed, why);
-    struct quoted out = {.style = r->quote};
+    struct quoted out = {.style = r->quote, .only_checks = r->options->quote == NULL};
+    template_note_lists(&r->template, &m->nodes);
     bool ok = template_expand(&r->template, &m->nodes, (struct template_access){is_denied, r->cell},
                               &out, why) &&
               target_install(&r->target, &(struct tree){.value = out.text, .length = out.length},
@@ -205,6 +206,8 @@ static bool load_template(struct render *r, struct problem *why)
     size_t length;
     if (o->quote != NULL)
         (void)quote_parse(o->quote, &r->quote);
+    else
+        r->quote = quote_of_file(o->target);
     if (!r->target.is_stream && is_same_file(o->template_file, o->target)) {
         problem_set(why, "--render would overwrite the template");
         return false;

@@ -162,7 +162,7 @@ static bool install_file(struct target *t, const struct site *s, const struct tr
                          uint64_t revision, bool *changed, struct problem *why)
 {
     const struct place file = {s->directory, s->name}, draft = {s->directory, s->draft};
-    *changed = !disk_equals(file, node->value, node->length);
+    *changed = !disk_is_current(file, &t->rights, node->value, node->length);
     if (!*changed)
         return true;
     if (!disk_create(draft, file, &t->rights, node->value, node->length))

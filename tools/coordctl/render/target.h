@@ -22,7 +22,7 @@ struct target {
     bool may_be_mixed;                    /* a folder can have files of two versions */
     bool told;                            /* INT, TERM or HUP arrived */
     size_t skipped_count;                 /* as last reported */
-    struct rights rights;                 /* of new files */
+    struct rights rights;                 /* of all files, and of new directories */
     struct event_strays stray_checks, stray_reloads;
     bool is_stream, owes_reload; /* the second only of a stream */
     struct outlet outlet;        /* the caller releases it */

@@ -22,8 +22,12 @@ struct tag {
     enum tag_kind kind;
     char *text; /* owned: the literal text, or the name */
     size_t line;
-    size_t end;   /* the index of the next tag after this one and its body */
-    bool is_list; /* of a section: the node's own content does not count */
+    size_t end;          /* the index of the next tag after this one and its body */
+    bool is_list;        /* of a section: the node's own content does not count */
+    bool had_children;   /* of a section with a path: its node had some in a version */
+    bool false_is_value; /* of a section that prints its node, and of its inverted counterpart */
+    size_t parent;       /* of a section: the index of the enclosing one, or 0 */
+    size_t from, to;     /* of a section: its offsets in the template's text */
 };
 
 struct mustache {
@@ -39,15 +43,20 @@ struct mustache {
 /* `text` has a NUL after `length` bytes. template_release follows in any case. */
 bool template_parse(struct mustache *t, const char *text, size_t length, struct problem *why);
 void template_release(struct mustache *t);
+/* Remembers which sections have listed children, so that they never pass for false conditions. */
+void template_note_lists(struct mustache *t, const struct tree *nodes);
 /* Decides whether a node that the tree lacks may exist as a hidden child. */
 struct template_access {
     bool (*is_denied)(void *context, const char *path);
     void *context;
 };
 
-/* Appends to `out`. Fails if the result could depend on an unreadable node. */
+/* Appends to `out`. Fails if the result could depend on an unreadable node, or if the parent of a
+ * list is missing and no inverted section handles that. */
 bool template_expand(const struct mustache *t, const struct tree *nodes,
                      struct template_access access, struct quoted *out, struct problem *why);
+/* Such a name is that of a condition on the position in a list. */
+bool template_is_position(const char *name);
 /* Moves *name past each leading "../", and returns their number. */
 size_t template_skip_ups(const char **name);
 

@@ -1,4 +1,5 @@
 /* template_parse.c - turns a template into a flat list of tags; see template.h. */
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@ enum { DELIMITER_BYTES = 16, NAME_BYTES_MAX = 1024 };
 struct parser {
     struct mustache *t;
     struct problem *why;
-    const char *begin, *at;
+    const char *begin, *at, *tag_end;
     size_t line, capacity;
     size_t sections[TEMPLATE_DEPTH_MAX], depth; /* the indexes of the open sections */
     char open[DELIMITER_BYTES], close[DELIMITER_BYTES];
@@ -27,7 +28,12 @@ static const char *add_tag(struct parser *p, enum tag_kind kind, const char *tex
         p->capacity = 2 * p->capacity + 1;
         t->tags = memory_resize(t->tags, p->capacity, sizeof(*t->tags));
     }
-    t->tags[t->count] = (struct tag){kind, memory_copy(text, length), p->line, t->count + 1, false};
+    t->tags[t->count] = (struct tag){.kind = kind,
+                                     .text = memory_copy(text, length),
+                                     .line = p->line,
+                                     .end = t->count + 1,
+                                     .parent = p->depth > 0 ? p->sections[p->depth - 1] : 0,
+                                     .from = (size_t)(p->at - p->begin)};
     return t->tags[t->count++].text;
 }
 
@@ -71,6 +77,12 @@ size_t template_skip_ups(const char **name)
     return ups;
 }
 
+bool template_is_position(const char *name)
+{
+    (void)template_skip_ups(&name);
+    return strcmp(name, "@first") == 0 || strcmp(name, "@last") == 0;
+}
+
 /* Such a name matches no node, so a section would be false for ever. */
 static bool has_bad_component(const char *name)
 {
@@ -107,6 +119,29 @@ static bool bind_relative(struct parser *p, const char *name)
     return true;
 }
 
+/* The same for the spellings of one name, as far as the template shows that. */
+static const char *plain_name(const char *name)
+{
+    return name[0] == '/' ? paths_inside(name) : name + (strncmp(name, "./", 2) == 0 ? 2 : 0);
+}
+
+/* Marks the open sections whose node the value tag `name` prints. */
+static void note_printed(struct parser *p, const char *name)
+{
+    bool is_nearest = true;
+    for (size_t i = p->depth; i-- > 0;) {
+        struct tag *section = &p->t->tags[p->sections[i]];
+        if (section->kind != TAG_SECTION || template_is_position(section->text))
+            continue;
+        section->false_is_value |=
+            strcmp(plain_name(name), plain_name(section->text)) == 0
+                ? name[0] != '.' || is_nearest
+                : is_nearest && (strcmp(name, ".") == 0 ||
+                                 (strcmp(name, "value") == 0 && strcmp(section->text, ".") == 0));
+        is_nearest = false;
+    }
+}
+
 static bool add_named(struct parser *p, enum tag_kind kind, const char *name)
 {
     bool opens = kind == TAG_SECTION || kind == TAG_INVERTED;
@@ -127,6 +162,8 @@ static bool add_named(struct parser *p, enum tag_kind kind, const char *name)
         return false;
     if (opens)
         p->sections[p->depth++] = p->t->count - 1;
+    else
+        note_printed(p, name);
     p->t->has_inverted |= kind == TAG_INVERTED;
     return true;
 }
@@ -145,7 +182,9 @@ static bool close_section(struct parser *p, const char *name)
 {
     if (p->depth == 0 || (name[0] != '\0' && !names_open_section(p, name)))
         return problem_set(p->why, "line %zu: {{/%s}} matches no open section", p->line, name);
-    p->t->tags[p->sections[--p->depth]].end = p->t->count;
+    struct tag *section = &p->t->tags[p->sections[--p->depth]];
+    section->end = p->t->count;
+    section->to = (size_t)(p->tag_end - p->begin);
     return true;
 }
 
@@ -227,6 +266,7 @@ static bool parse_tag(struct parser *p, const char *from)
         take_line(p, &from, &to);
     add_tag(p, TAG_TEXT, text, (size_t)(from - text));
     advance(p, from);
+    p->tag_end = to;
     bool ok = check_blanks(p, tag) && take_tag(p, tag);
     advance(p, to);
     free(tag);
@@ -244,6 +284,48 @@ static void share_lists(struct mustache *t)
         t->tags[i].is_list =
             t->tags[i].text[0] == '/' && tree_find(&lists, t->tags[i].text) != NULL;
     tree_release(&lists);
+}
+
+/* 0 for sections of one name in the same enclosing section. */
+static int compare_subjects(const struct tag *a, const struct tag *b)
+{
+    if (a->parent != b->parent)
+        return a->parent < b->parent ? -1 : 1;
+    return strcmp(plain_name(a->text), plain_name(b->text));
+}
+
+static int by_subject(const void *x, const void *y)
+{
+    const struct tag *a = *(struct tag *const *)x, *b = *(struct tag *const *)y;
+    int order = compare_subjects(a, b);
+    return order != 0 ? order : (a > b) - (a < b);
+}
+
+/* The distance between a section and a later one of the opposite kind, or else SIZE_MAX. */
+static size_t pair_distance(const struct tag *a, const struct tag *b)
+{
+    return a->kind != b->kind && compare_subjects(a, b) == 0 ? b->from - a->to : SIZE_MAX;
+}
+
+/* A section and the inverted one beside it are the two branches of one choice, so they must agree
+ * on `false`. Other conditions on the same node are independent of them. */
+static void pair_branches(struct mustache *t)
+{
+    struct tag **s = memory_resize(NULL, t->count, sizeof(struct tag *));
+    size_t count = 0;
+    for (size_t i = 0; i < t->count; i++)
+        if (t->tags[i].kind == TAG_SECTION || t->tags[i].kind == TAG_INVERTED)
+            s[count++] = &t->tags[i];
+    qsort(s, count, sizeof(struct tag *), by_subject);
+    for (size_t i = 0; i + 1 < count; i++) {
+        size_t distance = pair_distance(s[i], s[i + 1]);
+        if (distance == SIZE_MAX || (i + 2 < count && pair_distance(s[i + 1], s[i + 2]) < distance))
+            continue;
+        s[i]->false_is_value |= s[i + 1]->false_is_value;
+        s[i + 1]->false_is_value = s[i]->false_is_value;
+        i++;
+    }
+    free(s);
 }
 
 bool template_parse(struct mustache *t, const char *text, size_t length, struct problem *why)
@@ -265,6 +347,7 @@ bool template_parse(struct mustache *t, const char *text, size_t length, struct 
                            open->text);
     }
     share_lists(t);
+    pair_branches(t);
     return t->sources_count > 0 || problem_set(why, "names no node, such as {{/app/port}}");
 }
 
