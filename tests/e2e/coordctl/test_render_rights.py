@@ -94,8 +94,8 @@ class Rights(unittest.TestCase):
         user, group = (os.getuid(), os.getgid()) if NO_ROOT else (1234, 4321)
         put("/secret", a="new")
         (self.top / "template").write_text("{{/secret/a}}")
-        forms = (self.out, "/secret/a"), (self.out, "--template=template"), (self.out / "a", "-r", "/secret")
-        for file, *source in forms:
+        forms = (self.out, ["/secret/a"]), (self.out, ["--template=template"]), (self.out / "a", ["-r", "/secret"])
+        for file, source in forms:
             file.parent.mkdir(exist_ok=True)
             for old in "old", "new":
                 file.write_text(old)

@@ -44,11 +44,11 @@ class Recipe(gateways.Case):
 
         token = {"Authorization": "Bearer secret"}
         cell.until(lambda: ask("GET", {}) == 401, 20, "nginx serves")
-        for method, condition, status_after in ("PUT", {"If-None-Match": "*"}, 200), ("DELETE", {}, 404):
+        for method, condition, status_after in ("PUT", "If-None-Match", 200), ("DELETE", "If-Match", 404):
             ask("GET", token)  # leaves an idle connection
             cuts = iter([Fate(is_cut=True)])
             line.rule = lambda _, cuts=cuts: next(cuts, Fate())
-            self.assertEqual(ask(method, token | condition), 502)
+            self.assertEqual(ask(method, token | {condition: "*"}), 502)
             self.assertEqual([one.method for one in line.exchanges].count(method), 1)
             self.assertEqual(ask("GET", token), status_after)
 
