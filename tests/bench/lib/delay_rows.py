@@ -38,6 +38,7 @@ ROWS = (
     Row("coordctl/test_console_page.py Page.test_a_folder_of_100000_nodes_stays_usable",
         "the console opens a folder of 100,000 nodes and finds one, s", 10),
     Row("coordctl/test_console_outages.py Outages", "all views of the console report an outage, s", 3),
+    Row("docs/test_redis_standby.py Redis", "seconds until a frozen primary is replaced", 10),
     Row("coordctl/test_slew.py Slew.test_a_slow_holder_gives_up_when_its_lease_ends",
         "a holder with a slow clock reports its loss after the end of its lease, s", 0.1),
     Row("library/test_python_grants.py Rule.test_a_try_at_a_silent_cell_raises_at_the_timeout",
