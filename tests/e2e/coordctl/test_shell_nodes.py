@@ -359,14 +359,14 @@ class ShellNodes(unittest.TestCase):
         self.cell.ok("put", "/options", "", "-p")
         self.assertEqual(self.cell.ok("get", "-o", "raw", "/options"), "")
 
-    def test_put_warns_if_a_missing_value_empties_the_node(self):
-        for value, text, warnings in (([], "", 1), ([], "new", 0), (["-"], "", 0), ([""], "", 0)):
+    def test_a_missing_value_does_not_empty_the_node(self):
+        for value, text, code in (([], "", 1), ([], "new", 0), (["-"], "", 0), ([""], "", 0)):
             with self.subTest(value=value, text=text):
                 self.cell.ok("put", "/unset", "old")
                 done = self.cell.ctl("put", "/unset", *value, input=text)
-                self.assertEqual((done.returncode, len(done.stderr.splitlines())), (0, warnings), done.stderr)
-                self.assertEqual(done.stderr.count("warning: /unset: VALUE is missing"), warnings)
-                self.assertEqual(self.cell.ok("get", "-o", "raw", "/unset"), text)
+                self.assertEqual((done.returncode, len(done.stderr.splitlines())), (code, code), done.stderr)
+                self.assertEqual(done.stderr.count("/unset: VALUE is missing"), code)
+                self.assertEqual(self.cell.ok("get", "-o", "raw", "/unset"), "old" if code else text)
 
     def test_a_refused_negative_value_gets_a_hint(self):
         done = self.cell.ctl("put", "/negative", "-15")

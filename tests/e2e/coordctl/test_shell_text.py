@@ -84,7 +84,7 @@ class Text(unittest.TestCase):
             self.assertIn(self.cell.ctl("put", "/kept", *words).returncode, (1, 2), words)
         self.assertRegex(self.cell.ok("rm", "/kept", "--version"), r"coordctl \d+\.")
         self.assertEqual(self.cell.ok("get", "/kept"), "old\n")
-        self.assertEqual(self.cell.json("put", "/kept", input="")["content_bytes"], 0)
+        self.assertEqual(self.cell.json("put", "/kept", "-", input="")["content_bytes"], 0)
 
     def test_a_refused_value_gets_advice_that_works(self):
         self.assertIn("after --", self.cell.ctl("put", "/dash", "-p").stderr)

@@ -76,17 +76,22 @@ static char *read_input(size_t *ret_length)
     return NULL;
 }
 
-/* Standard input is empty under cron. If a word after PATH may have been meant as the value, the
- * command is refused instead of emptying the node. */
+/* Standard input is empty under cron, so `put PATH $UNSET` would empty the node. Only a plain "-"
+ * asks for that. */
 static char *read_value(const struct arguments *a, size_t *ret_length)
 {
     char *content = read_input(ret_length);
-    if (content == NULL || *ret_length > 0 || a->instead == NULL)
+    if (content == NULL || *ret_length > 0 || (a->instead == NULL && a->operands_count > 1))
         return content;
-    text_message("%s: standard input is empty, and '%s' was not taken as the value; pipe such a "
-                 "value in%s, and write an empty value as ''",
-                 a->operands[0], a->instead,
-                 strcmp(a->instead, "-") == 0 ? "" : " or write it after --");
+    if (a->instead == NULL)
+        text_message("%s: VALUE is missing and standard input is empty; write an empty value as "
+                     "'', or give - to accept empty input",
+                     a->operands[0]);
+    else
+        text_message("%s: standard input is empty, and '%s' was not taken as the value; pipe such "
+                     "a value in%s, and write an empty value as ''",
+                     a->operands[0], a->instead,
+                     strcmp(a->instead, "-") == 0 ? "" : " or write it after --");
     free(content);
     return NULL;
 }
@@ -158,10 +163,6 @@ static int node_put(struct cell *cell, const struct arguments *a)
         else
             report(a, path, &stat);
     }
-    if (code == EXIT_DONE && length == 0 && a->operands_count == 1) /* `put PATH $UNSET` */
-        text_message("warning: %s: VALUE is missing and standard input is empty, so the node is "
-                     "now empty; write an empty value as ''",
-                     path);
     free(content);
     return code;
 }
@@ -341,8 +342,8 @@ static const struct command rows[] = {
     {.name = "put",
      .summary = "replace the content of a node",
      .details = "Creates a missing node, except with --if-gen. Without VALUE, or with -, reads\n"
-                "the content from standard input. Write a VALUE that starts with - after --.\n"
-                "With -o raw, prints the new generation.\n"
+                "the content from standard input, which may be empty only with -. Write a VALUE\n"
+                "that starts with - after --. With -o raw, prints the new generation.\n"
                 "The shell removes quotes as sh does, so put JSON between single quotes.\n",
      .example = "put --parents /app/config '{\"colour\":\"blue\"}'",
      .form = {.operands = "PATH [VALUE|-]",
