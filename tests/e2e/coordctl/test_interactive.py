@@ -175,7 +175,7 @@ class Scripts(Base):
                            ("put app//colour x", "empty"), ("mv app/ gone", "empty")):
             (self.top / "s").write_text(line)
             self.assertIn(text, self.own.ctl("-f", str(self.top / "s"), input="").stderr)
-        self.assertEqual(self.script("ls /app/\nget /app/colour").stdout, "colour\nred\n")
+        self.assertEqual(self.script("ls /app\nget /app/colour").stdout, "colour\nred\n")
 
     def test_empty_input_is_a_usage_error(self):
         for done in (self.own.ctl(), self.script("")):

@@ -79,10 +79,6 @@ static int run_command(struct shell *sh, struct statement **statement)
     if (acquires && !s->words.background && a->endpoints == NULL && a->cell == NULL &&
         a->operands_count > 0 && held_has(sh, a->operands[0]))
         return text_fail(EXIT_REFUSED, "%s: this shell already holds the lock", a->operands[0]);
-    /* As on the command line, `rm -r /app/$UNSET` must not delete /app. */
-    if (!sh->interactive && s->incomplete_path != NULL &&
-        (is_named(s, "rm") || is_named(s, "mv") || is_named(s, "put")))
-        return text_fail(EXIT_USAGE, "%s: the path has an empty component", s->incomplete_path);
     if (needs_child(s))
         return run_child(sh, statement);
     if (a->ttl_ms != sh->defaults.ttl_ms)
@@ -145,6 +141,10 @@ int execute_line(struct shell *sh, const char *line)
         text_message("%s", s->wrong);
         streams_skip(sh, line);
         code = EXIT_USAGE;
+    } else if (!sh->interactive && s->doubtful_path != NULL) {
+        /* As on the command line, `rm -r /app/$UNSET` must not delete /app. */
+        code = text_fail(EXIT_USAGE, "%s: the path has an empty component, or . or .. after a name",
+                         s->doubtful_path);
     } else if (s->words.count > 0) {
         struct streams streams;
         statement_expand_home(s, getenv("HOME"));

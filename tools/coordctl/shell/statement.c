@@ -67,6 +67,26 @@ static void hide_options(struct statement *s)
     }
 }
 
+/* Whether the command line accepts the components of the path. A relative one may begin with "."
+ * and "..". Only the root of a cell ends with a slash. */
+static bool has_plain_components(const char *path)
+{
+    bool is_root = strcmp(paths_inside(path), "/") == 0 && strcmp(path, "/ls/") != 0;
+    bool may_climb = path[0] != '/';
+    for (const char *at = path + !may_climb;; at++) {
+        size_t length = strcspn(at, "/");
+        bool is_dots = length <= 2 && strspn(at, ".") == length;
+        if (*at == '\0')
+            return is_root;
+        if (length == 0 || (is_dots && !may_climb))
+            return false;
+        may_climb &= is_dots;
+        at += length;
+        if (*at == '\0')
+            return true;
+    }
+}
+
 static void resolve(struct statement *s, uint32_t index, const char *directory)
 {
     struct arguments *a = &s->arguments;
@@ -78,8 +98,8 @@ static void resolve(struct statement *s, uint32_t index, const char *directory)
     char *path = paths_resolve(directory, typed);
     bool ends_with_slash = typed[strlen(typed) - 1] == '/' && path[1] != '\0';
     bool keeps_slash = a->path_extended && ends_with_slash;
-    if (ends_with_slash || strstr(typed, "//") != NULL)
-        s->incomplete_path = typed;
+    if (!has_plain_components(typed))
+        s->doubtful_path = typed;
     s->paths[index] = memory_join(path, keeps_slash ? "/" : "", "");
     a->operands[index] = s->argv[1 + word_of(&s->words, typed)] = s->paths[index];
     free(path);

@@ -19,8 +19,8 @@ struct statement {
     /* NULL if name or options are wrong. Missing operands and the form's check are not judged. */
     const struct command *command;
     struct arguments arguments;
-    const char *incomplete_path; /* a path that was typed with an empty component, or NULL */
-    size_t public_length;        /* of the start of the line that may go into the history file */
+    const char *doubtful_path; /* one that only a person at a terminal may type, or NULL */
+    size_t public_length;      /* of the start of the line that may go into the history file */
 };
 
 struct statement *statement_new(const char *line, const char *directory,
