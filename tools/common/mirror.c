@@ -14,6 +14,7 @@ struct change {
     struct change *next;
     uint64_t revision;
     bool deleted, ephemeral, transient;
+    enum tree_lock lock;
     char *path, *value; /* owned; without a value, a later event follows */
     size_t length;
 };
@@ -34,10 +35,11 @@ struct update {
 
 /* ---- events ---- */
 
-static void set_kind(struct tree *node, bool ephemeral, bool transient)
+static void set_kind(struct tree *node, bool ephemeral, bool transient, enum tree_lock lock)
 {
     node->ephemeral = ephemeral;
     node->transient = transient;
+    node->lock = lock;
 }
 
 static size_t change_bytes(const struct change *c)
@@ -57,6 +59,7 @@ static void on_event(void *context, const coord_event *e)
             .deleted = e->kind == COORD_EVENT_DELETED,
             .ephemeral = e->exists && e->stat.owner_session != 0,
             .transient = e->exists && walk_is_only_a_lock(&e->stat),
+            .lock = e->exists ? walk_lock(&e->stat) : TREE_FREE,
             .path = memory_join(e->path, "", ""),
             .value = e->value != NULL ? memory_copy(e->value, e->value_length) : NULL,
             .length = e->value_length,
@@ -82,7 +85,8 @@ static void take_changes(struct mirror *m, uint64_t revision, struct tree *to)
         if (to != NULL && c->deleted)
             tree_remove(to, c->path);
         else if (to != NULL)
-            set_kind(tree_set(to, c->path, c->value, c->length), c->ephemeral, c->transient);
+            set_kind(tree_set(to, c->path, c->value, c->length), c->ephemeral, c->transient,
+                     c->lock);
         *m->tail = c->next;
         m->queued_bytes -= change_bytes(c);
         free(c->path);
@@ -125,7 +129,8 @@ static void keep(void *context, const struct walk_node *node)
         u->newest = node->stat->modified_revision;
     u->expected += node->stat->children_count;
     set_kind(tree_set(&u->fresh, node->path, node->value, node->length),
-             node->stat->owner_session != 0, walk_is_only_a_lock(node->stat));
+             node->stat->owner_session != 0, walk_is_only_a_lock(node->stat),
+             walk_lock(node->stat));
 }
 
 /* A listing omits unreadable nodes, and a restored cell lacks the newer ones. Only a real deletion

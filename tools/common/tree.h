@@ -8,12 +8,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* What a node's stat says about its lock. */
+enum tree_lock {
+    TREE_FREE,
+    TREE_RESIGNED, /* free; its last leader has resigned, and nobody has written it since */
+    TREE_LOCKED,   /* held, waited for or delayed, and nobody leads */
+    TREE_MAY_LEAD, /* only coord_leader can say whether the holder was elected */
+    TREE_LEADS,
+};
+
 struct tree {
     char *name;  /* owned; NULL at the root */
     bool exists; /* false: a placeholder */
     bool ephemeral;
     bool transient; /* walk_is_only_a_lock */
-    char *value;    /* owned, with a NUL after it; NULL if it is unknown */
+    enum tree_lock lock;
+    char *value; /* owned, with a NUL after it; NULL if it is unknown */
     size_t length;
     struct tree *children; /* owned; sorted bytewise by name */
     size_t count;

@@ -97,7 +97,8 @@ static void visit(struct walker *k, struct walk_node node)
         node.value = "";
     k->w->visit(k->w->context, &node);
     k->visited++;
-    if (k->sources[node.source].subtree && node.stat->children_count > 0)
+    if (k->sources[node.source].subtree && node.stat->children_count > 0 &&
+        (k->w->enters == NULL || k->w->enters(k->w->context, &node)))
         push(k, k->w->skips_values ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL)
             ->tally = (struct tally){.before = *node.stat};
 }
@@ -248,8 +249,11 @@ static void move_to_session(struct walk *w)
 coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                      struct problem *why)
 {
-    struct walker k = {
-        .w = w, .sources = sources, .why = why, .tail = &k.queue, .window = WALK_REQUESTS_MAX};
+    struct walker k = {.w = w,
+                       .sources = sources,
+                       .why = why,
+                       .tail = &k.queue,
+                       .window = w->requests_max > 0 ? w->requests_max : WALK_REQUESTS_MAX};
     coord_session *given = w->session;
     size_t started = 0;
     k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
@@ -294,4 +298,17 @@ bool walk_is_only_a_lock(const coord_stat *stat)
     return stat->transient &&
            (stat->content_bytes == 0 ||
             (stat->lock_exclusive && stat->content_generation == stat->lock_generation));
+}
+
+/* An election and a resignation change the content in the same entry as the lock (E1). */
+enum tree_lock walk_lock(const coord_stat *stat)
+{
+    bool changed_together = stat->content_generation == stat->lock_generation;
+    if (stat->lock_exclusive && stat->content_generation >= stat->lock_generation)
+        return changed_together && stat->content_bytes > 0 ? TREE_LEADS : TREE_MAY_LEAD;
+    if (stat->lock_holders_count > 0 || stat->lock_waiters_count > 0 || stat->lock_delayed)
+        return TREE_LOCKED;
+    return changed_together && stat->content_bytes == 0 && stat->lock_generation > stat->instance
+               ? TREE_RESIGNED
+               : TREE_FREE;
 }

@@ -31,10 +31,13 @@ struct walk {
      * requests are several times cheaper. */
     coord_client *client;
     int64_t deadline_ms; /* of each request */
+    size_t requests_max; /* 0: WALK_REQUESTS_MAX */
     bool skips_values;
     size_t bytes_max; /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
     /* Runs on a library thread, one call at a time. */
     void (*visit)(void *context, const struct walk_node *node);
+    /* Optional. After the visit of a parent, whether its descendants are read. */
+    bool (*enters)(void *context, const struct walk_node *node);
     void *context;
     struct walk_progress progress;
     /* Borrowed; gets the numbers of hidden children (unreadable.h). Only subtrees need it. */
@@ -51,5 +54,6 @@ char *walk_address(const char *path);
 /* Whether the node is transient, and has no content but the value with which its leader was
  * elected. */
 bool walk_is_only_a_lock(const coord_stat *stat);
+enum tree_lock walk_lock(const coord_stat *stat);
 
 #endif

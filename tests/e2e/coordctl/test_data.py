@@ -238,7 +238,7 @@ class Copy(Case):
         put({"/guarded/key": b"secret"})
         own.ok("acl", "set", "/guarded/key", "alice=admin")
         self.refused(1, "set one for /moved/key", "mv", "/guarded", "/moved")
-        self.refused(0, "set one for /copied/key", "cp", "-r", "/guarded", "/copied")
+        self.refused(1, "set one for /copied/key", "cp", "-r", "/guarded", "/copied")
         own.ok("acl", "set", "/moved/key", "alice=admin")
         own.ok("mv", "/guarded", "/moved")
 

@@ -155,8 +155,9 @@ class Output(Scene):
         self.ran(NIGHTLY)
         paths = [f"{self.top}/team{number % 7}/{number}" for number in range(999)]
         nodes = {**dict.fromkeys(paths, self.cell.ok("get", self.path).strip()), self.top + "/setting": "blue"}
-        lines = "".join(json.dumps({"path": path, "content": value}) + "\n" for path, value in nodes.items())
-        self.cell.ok("import", "-", input=lines)
+        lines = [f"put {path} '{value}' --parents\n" for path, value in nodes.items()]
+        for first in range(0, len(lines), 100):
+            self.cell.ok("txn", "-f", "-", input="".join(lines[first : first + 100]))
         began = time.monotonic()
         done = self.ctl("job", "ls", "-o", "raw", self.top)
         print(f"1,000 jobs were listed in {time.monotonic() - began:.2f} s")

@@ -20,7 +20,7 @@
 
 #define MANIFEST     FOLDER_RESERVED "-files"
 #define NEW_MANIFEST FOLDER_RESERVED "-files-new"
-#define OWN_VALUE    FOLDER_RESERVED "-value"
+#define OWN_VALUE    FOLDER_OWN_VALUE
 
 enum { MANIFEST_BYTES_MAX = 256 << 20 }; /* a larger one is refused */
 

@@ -17,8 +17,9 @@
 #include "tools/common/tree.h"
 
 /* Nodes whose names start with this are not written. */
-#define FOLDER_RESERVED ".coordctl"
-#define FOLDER_STAGE    FOLDER_RESERVED "-new"
+#define FOLDER_RESERVED  ".coordctl"
+#define FOLDER_STAGE     FOLDER_RESERVED "-new"
+#define FOLDER_OWN_VALUE FOLDER_RESERVED "-value" /* the content of a directory's own node */
 
 struct folder {
     int directory;               /* borrowed */

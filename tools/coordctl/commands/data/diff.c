@@ -1,5 +1,5 @@
-/* diff.c - compares a node with a file, or a subtree with an export or with a subtree of any cell.
- */
+/* diff.c - compares a node with a file, or a subtree with a folder, an export or a subtree of any
+ * cell. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,9 +12,11 @@
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/files.h"
 #include "tools/coordctl/commands/data/foreign.h"
 #include "tools/coordctl/commands/data/hunks.h"
 #include "tools/coordctl/commands/data/jsonl.h"
+#include "tools/coordctl/commands/data/live.h"
 #include "tools/coordctl/commands/data/options.h"
 
 enum { TEXT_BYTES_MAX = 4 << 20 }; /* a larger file is compared like a binary one */
@@ -24,6 +26,7 @@ struct comparison {
     const char *ours, *file; /* the names of the two sides */
     cJSON *changes;          /* owned */
     bool differs;
+    bool is_folder; /* the differences are those that import --overwrite --delete removes */
 };
 
 static bool has_lines(const struct item *item)
@@ -100,34 +103,60 @@ static int compare_node(struct cell *cell, struct comparison *c, const struct it
 static void merge(struct comparison *c, const struct nodes *ours, const struct nodes *theirs)
 {
     for (size_t i = 0, k = 0; i < ours->count || k < theirs->count;) {
-        const struct item *a = &ours->items[i], *b = &theirs->items[k];
-        int order = i == ours->count     ? 1
-                    : k == theirs->count ? -1
-                                         : nodes_compare(a->path, b->path);
-        if (order < 0)
+        const struct item *a = i < ours->count ? &ours->items[i] : NULL;
+        const struct item *b = k < theirs->count ? &theirs->items[k] : NULL;
+        int order = a == NULL ? 1 : b == NULL ? -1 : nodes_compare(a->path, b->path);
+        if (order < 0 && !a->unwanted)
             report(c, a->path, a, NULL);
-        else if (order > 0)
+        else if (order > 0 && !b->unwanted)
             report(c, b->path, NULL, b);
-        else if (!b->implied && !item_has_value(a, b->value, b->length))
+        else if (order == 0 && !b->unwanted && !item_has_value(a, b->value, b->length) &&
+                 (!b->implied || (c->is_folder && a->lock < TREE_LOCKED)) &&
+                 live_of_target(a->value, a->length, a->lock, b) == LIVE_NOT)
             report(c, a->path, a, b);
         i += order <= 0;
         k += order >= 0;
     }
 }
 
+/* Marks the nodes that an export lacks as unwanted. With `also_locked`, it marks all that
+ * import --delete leaves. */
+static void mark_live(struct nodes *n, bool also_locked)
+{
+    const char *below = NULL; /* the marked node that was met last */
+    for (size_t i = n->count; i-- > 0;) {
+        struct item *item = &n->items[i];
+        bool is_live = live_of(item->value, item->length, item->lock) != LIVE_NOT;
+        item->unwanted = also_locked ? is_live || item->ephemeral || item->lock >= TREE_LOCKED ||
+                                           (below != NULL && nodes_within(below, item->path))
+                                     : is_live;
+        below = item->unwanted ? item->path : below;
+    }
+}
+
 static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes *theirs)
 {
+    const char *path = c->a->operands[0];
     struct nodes ours = {0};
     struct tree unreadable = {0};
     uint64_t revision;
-    int code = fetch_snapshot(cell, c->a->operands[0], &ours, &unreadable, &revision);
+    coord_stat stat = {0};
+    int code = c->is_folder ? fetch_stat(cell, path, &stat) : EXIT_DONE;
+    if (code == EXIT_DONE && (!c->is_folder || stat.size != 0))
+        code = fetch_snapshot(cell, path, &ours, &unreadable, &revision);
     code = unreadable_finish(&unreadable, code);
+    if (code == EXIT_DONE)
+        code = live_settle_all(cell, &ours);
     if (code == EXIT_DONE) {
-        nodes_move(theirs, ours.items[0].path);
+        nodes_move(theirs, paths_inside(path));
         nodes_drop_ephemerals(theirs);
-        nodes_drop_ephemerals(&ours);
         nodes_drop_transients(theirs);
-        nodes_drop_transients(&ours);
+        if (!c->is_folder) {
+            nodes_drop_ephemerals(&ours);
+            nodes_drop_transients(&ours);
+        }
+        mark_live(theirs, false);
+        mark_live(&ours, c->is_folder);
         merge(c, &ours, theirs);
     }
     nodes_release(&ours);
@@ -161,14 +190,35 @@ static int diff_cells(struct cell *cell, const struct arguments *a)
         code = fetch_snapshot(second, c.file, &theirs, &unreadable, &revision);
     code = unreadable_finish(&unreadable, code);
     if (code == EXIT_DONE)
+        code = live_settle_all(second, &theirs);
+    if (code == EXIT_DONE)
         code = compare_subtree(cell, &c, &theirs);
     nodes_release(&theirs);
     cell_release(&other);
     return finish(&c, code);
 }
 
+static int diff_folder(struct cell *cell, const struct arguments *a)
+{
+    struct comparison c = {.a = a,
+                           .ours = "the cell",
+                           .file = a->operands[1],
+                           .changes = cJSON_CreateArray(),
+                           .is_folder = true};
+    struct nodes theirs = {0};
+    int code = files_read(c.file, option_is_set(a, &option_bytes), &theirs)
+                   ? compare_subtree(cell, &c, &theirs)
+                   : EXIT_USAGE;
+    nodes_release(&theirs);
+    return finish(&c, code);
+}
+
 static int data_diff(struct cell *cell, const struct arguments *a)
 {
+    if (files_is_folder(a->operands[1]))
+        return diff_folder(cell, a);
+    if (option_is_set(a, &option_subtree) && option_is_set(a, &option_bytes))
+        return text_fail(EXIT_USAGE, "diff: --recursive and --bytes exclude each other");
     if (paths_inside(a->operands[1]) != a->operands[1] && access(a->operands[1], F_OK) != 0)
         return diff_cells(cell, a);
     struct item file = {0};
@@ -189,7 +239,9 @@ static int data_diff(struct cell *cell, const struct arguments *a)
     struct foreign_notes notes;
     /* Without -r, another JSON document is a node's content. */
     if (option_is_set(a, &option_subtree)
-            ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why)
+            ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why) &&
+                  foreign_choose_top(&exported, &notes, option_text(a, &option_prefix),
+                                     paths_inside(a->operands[0]), &why)
             : !option_is_set(a, &option_bytes) &&
                   jsonl_parse(file.value, file.length, &exported, &why))
         code = compare_subtree(cell, &c, &exported);
@@ -204,23 +256,25 @@ static int data_diff(struct cell *cell, const struct arguments *a)
 
 static const char *check_diff(const struct arguments *a)
 {
-    return option_is_set(a, &option_subtree) && option_is_set(a, &option_bytes)
-               ? "--recursive and --bytes exclude each other"
+    return option_is_set(a, &option_prefix) && !option_is_set(a, &option_subtree)
+               ? "--prefix needs --recursive"
                : NULL;
 }
 
 static const struct command rows[] = {
     {.name = "diff",
-     .summary = "compare a node with a file, or a subtree with an export",
-     .details = "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
-                "export if it starts like one, or with -r. The encoding and line endings of\n"
-                "another text file count only with --bytes. FILE may be - for standard input.\n"
-                "To compare two subtrees, write the second as /ls/CELL/PATH or /ls/local/PATH.\n",
+     .summary = "compare a node with a file, or a subtree with a folder or an export",
+     .details =
+         "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
+         "export if it starts like one, or with -r. The encoding and line endings of\n"
+         "another text file count only with --bytes. FILE may be - for standard input.\n"
+         "To compare two subtrees, write the second as /ls/CELL/PATH or /ls/local/PATH.\n"
+         "For a FOLDER, shows what 'import FOLDER PATH --overwrite --delete' would change.\n",
      .example = "diff /app app.jsonl",
-     .form = {.operands = "PATH FILE",
+     .form = {.operands = "PATH FILE|FOLDER",
               .operands_min = 2,
               .operands_max = 2,
-              .options = {&option_subtree, &option_bytes},
+              .options = {&option_subtree, &option_bytes, &option_prefix},
               .check = check_diff},
      .shell = SHELL_PAGED,
      .run = data_diff},

@@ -13,6 +13,7 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/data/fetch.h"
 #include "tools/coordctl/commands/data/jsonl.h"
+#include "tools/coordctl/commands/data/live.h"
 #include "tools/coordctl/commands/data/options.h"
 
 static const struct option_row option_with_ephemeral = {
@@ -98,9 +99,16 @@ static int data_export(struct cell *cell, const struct arguments *a)
     size_t transients = nodes_drop_transients(&n);
     if (transients > 0)
         text_message("transient nodes skipped: %zu", transients);
-    skipped += transients;
+    struct live_counts live = {0};
+    if (code == EXIT_DONE)
+        code = live_drop(cell, &n, &live);
+    skipped += transients + live_report(&live);
     if (code == EXIT_DONE && n.count == 0)
         code = EXIT_REFUSED;
+    if (code == EXIT_DONE && to_file && tree_hidden(&unreadable) > 0 &&
+        !stream_is_named(a->operands[1]))
+        code = text_fail(EXIT_REFUSED, "%s: not written, because the export would be incomplete",
+                         a->operands[1]);
     if (code == EXIT_DONE)
         warn_of_size(&n);
     if (code == EXIT_DONE && to_file && !option_is_set(a, &option_dry_run))
@@ -118,9 +126,10 @@ static const struct command rows[] = {
      .summary = "write a subtree as JSON lines",
      .details =
          "Each line has a node's \"path\" and its \"content\", or \"content_base64\" if that is\n"
-         "not text. All nodes are from one revision. Locks, access lists and quotas are\n"
-         "not exported. Replaces FILE; without it, or with -, writes to standard output.\n"
-         "Exits with 1 if a node is unreadable.\n",
+         "not text. All nodes are from one revision. Locks, access lists, quotas, job\n"
+         "records and leaders' values are not exported. Replaces FILE; without it, or with\n"
+         "-, writes to standard output. If a node is unreadable, exits with 1 and leaves\n"
+         "FILE as it is.\n",
      .example = "export /app app.jsonl",
      .form = {.operands = "PATH [FILE]",
               .operands_min = 1,

@@ -61,6 +61,7 @@ static void collect(void *context, const struct walk_node *node)
     item->generation = node->stat->content_generation;
     item->ephemeral = node->stat->owner_session != 0;
     item->transient = walk_is_only_a_lock(node->stat);
+    item->lock = walk_lock(node->stat);
     item->zookeeper = node->stat->zookeeper;
 }
 
@@ -85,6 +86,7 @@ static void flatten(const struct tree *t, const char *path, struct nodes *n,
         struct item *item = nodes_add(n, path, t->value, t->length);
         item->ephemeral = t->ephemeral;
         item->transient = t->transient;
+        item->lock = t->lock;
     }
     if (t->hidden > 0)
         tree_set_hidden(unreadable, path, t->hidden);

@@ -17,7 +17,7 @@ struct reader {
     struct nodes *nodes;
     struct foreign_notes *notes;
     struct problem *why;
-    bool is_etcd, has_value;
+    bool is_etcd, has_value; /* of the current document */
 };
 
 /* Case is ignored, so the answer of Consul's HTTP API, with "Key" and "Value", is read too. */
@@ -114,9 +114,11 @@ static bool take_document(struct reader *r, const cJSON *document)
                problem_set(r->why, "has only a count; run etcdctl without --count-only");
     if (!cJSON_IsArray(entries))
         return problem_set(r->why, "expected an array of keys, as etcdctl and consul write it");
+    r->is_etcd = r->has_value = false;
     for (const cJSON *entry = entries->child; entry != NULL; entry = entry->next)
         if (!take_entry(r, entry, is_etcd))
             return false;
+    r->notes->lacks_values |= r->is_etcd && !r->has_value;
     return true;
 }
 
@@ -143,7 +145,6 @@ static bool take_documents(struct reader *r, char *text)
         if (!ok)
             return false;
     }
-    r->notes->lacks_values = r->is_etcd && !r->has_value;
     return r->nodes->count > 0 ||
            problem_set(r->why, "contains no keys; the result is empty, so check the prefix");
 }
@@ -199,10 +200,54 @@ bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,
         return jsonl_parse(data, length, n, why);
     }
     struct nodes keys = {0};
+    notes->is_foreign = true;
     bool ok = take_documents(&(struct reader){.nodes = &keys, .notes = notes, .why = why}, text);
     free(text);
     nodes_sort(&keys);
     ok = ok && merge(&keys, n, why);
     nodes_release(&keys);
     return ok;
+}
+
+static bool set_prefix(struct nodes *n, const char *prefix, struct problem *why)
+{
+    char *top = path_of(prefix, strlen(prefix));
+    const char *wrong = check_key(prefix, strlen(prefix), top);
+    bool ok = wrong == NULL || problem_set(why, "--prefix: %s", wrong);
+    for (size_t i = 0; ok && i < n->count; i++) {
+        const struct item *item = &n->items[i];
+        if (!nodes_within(item->path, top) && !(item->implied && nodes_is_parent(n, i)))
+            ok = problem_set(why, "%s is not below the prefix %s", item->path, top);
+    }
+    if (ok && strcmp(n->items[0].path, top) != 0) {
+        nodes_add(n, top, "", 0)->implied = true;
+        nodes_sort(n);
+        nodes_connect(n);
+    }
+    free(top);
+    return ok;
+}
+
+/* A prefix may end within a name, so the keys app/a and apple/b may be an export of "app". */
+static bool leaves_prefix_open(const struct nodes *n)
+{
+    const char *top = n->items[0].path;
+    if (strcmp(top, "/") != 0)
+        return strrchr(top, '/') != top;
+    return n->count > 1 && n->items[1].path[1] == n->items[n->count - 1].path[1];
+}
+
+bool foreign_choose_top(struct nodes *n, const struct foreign_notes *notes, const char *prefix,
+                        const char *new_path, struct problem *why)
+{
+    const char *top = n->items[0].path;
+    if (prefix != NULL)
+        return set_prefix(n, prefix, why);
+    if (!notes->is_foreign || new_path == NULL || strcmp(new_path, top) == 0 ||
+        !leaves_prefix_open(n))
+        return true;
+    return problem_set(why,
+                       "all keys are within %s, and the file does not say which prefix %s "
+                       "replaces; give the prefix that you exported with --prefix",
+                       top, new_path);
 }

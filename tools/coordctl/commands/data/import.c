@@ -1,4 +1,5 @@
-/* import.c - parses a whole export, compares it with the cell, and then writes the difference.
+/* import.c - reads a whole export or folder, has it compared with the cell (plan.h), and then
+ * writes the difference.
  *
  * Each write is conditional on what the comparison saw, so no concurrent change is overwritten.
  * Equal nodes are not written, so a repeated import continues an interrupted one. */
@@ -6,35 +7,38 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/data/fetch.h"
+#include "tools/coordctl/commands/data/files.h"
 #include "tools/coordctl/commands/data/foreign.h"
 #include "tools/coordctl/commands/data/jsonl.h"
 #include "tools/coordctl/commands/data/options.h"
+#include "tools/coordctl/commands/data/plan.h"
 #include "tools/coordctl/commands/node/ensure.h"
 
 static const struct option_row option_skip = {
     .name = "skip-existing", .kind = OPTION_SWITCH, .help = "leave existing nodes as they are"};
+static const struct option_row option_delete = {
+    .name = "delete", .kind = OPTION_SWITCH, .help = "delete the nodes that the source lacks"};
+static const struct option_row option_exact = {
+    .name = "bytes", .kind = OPTION_SWITCH, .help = "keep the line break of a file of one line"};
 
 enum {
-    BATCH_BYTES = 256 << 10,  /* a transaction ends with the node that reaches it */
-    CONFLICTS_SHOWN_MAX = 10, /* the others are counted */
+    WHOLE_BYTES_MAX = 2 << 20, /* the content of a transaction (N13); more takes several */
+    BATCH_BYTES_MAX = 3 << 19, /* of each of those; with its paths, it fits a Byzantine cell too */
+    CONFLICTS_SHOWN_MAX = 10,  /* the others are counted */
 };
-
-enum action { CREATE, UPDATE, UNCHANGED, SKIP, CONFLICT, OWNED, ACTIONS_COUNT };
 
 struct import {
     struct cell *cell;
     const struct arguments *a;
-    struct nodes nodes;
-    enum action *actions; /* owned; one for each node */
-    size_t counts[ACTIONS_COUNT];
-    size_t next, written;
+    struct plan plan;
+    size_t batch_bytes_max;
+    size_t next, written, transactions;
     struct progress progress;
 };
 
@@ -48,13 +52,24 @@ static void warn(const struct foreign_notes *notes)
         text_message("all values are empty; was the file made with --keys-only?");
 }
 
-static int load(struct import *m)
+static bool check_file(struct import *m, const struct foreign_notes *notes, struct problem *why)
 {
-    const char *file = m->a->operands_count > 0 ? m->a->operands[0] : "-";
+    const char *prefix = option_text(m->a, &option_prefix);
+    const char *to = m->a->operands_count > 1 ? paths_inside(m->a->operands[1]) : NULL;
+    const struct item *top = m->plan.nodes.items;
+    if (notes->lacks_values && m->plan.overwrites)
+        return problem_set(why, "has keys without any value, so --overwrite would empty their "
+                                "nodes; run etcdctl without --keys-only");
+    if (m->plan.deletes && to == NULL && prefix == NULL && (top->implied || notes->is_foreign))
+        return problem_set(why, "does not say of which subtree it is a copy, and --delete needs "
+                                "that; give it with --prefix");
+    return foreign_choose_top(&m->plan.nodes, notes, prefix, to, why);
+}
+
+static int load_file(struct import *m, const char *file)
+{
     struct problem why;
     size_t length;
-    if (m->a->operands_count == 0 && isatty(STDIN_FILENO))
-        return text_fail(EXIT_USAGE, "import: FILE is missing");
     char *data = input_read(file, JSONL_FILE_BYTES_MAX, &length);
     if (data == NULL) {
         if (file[0] == '/')
@@ -62,7 +77,8 @@ static int load(struct import *m)
         return EXIT_REFUSED;
     }
     struct foreign_notes notes;
-    bool ok = foreign_or_jsonl_parse(data, length, &m->nodes, &notes, &why);
+    bool ok = foreign_or_jsonl_parse(data, length, &m->plan.nodes, &notes, &why) &&
+              check_file(m, &notes, &why);
     free(data);
     if (ok)
         warn(&notes);
@@ -71,63 +87,36 @@ static int load(struct import *m)
     return ok ? EXIT_DONE : EXIT_USAGE;
 }
 
+static int load(struct import *m)
+{
+    const char *name = m->a->operands_count > 0 ? m->a->operands[0] : "-";
+    if (m->a->operands_count == 0 && isatty(STDIN_FILENO))
+        return text_fail(EXIT_USAGE, "import: FILE is missing");
+    if (!files_is_folder(name))
+        return load_file(m, name);
+    if (m->a->operands_count < 2)
+        return text_fail(EXIT_USAGE, "%s: a folder needs a path: import FOLDER PATH", name);
+    if (option_is_set(m->a, &option_prefix))
+        return text_fail(EXIT_USAGE, "%s: a folder takes no --prefix", name);
+    m->plan.empties_implied = m->plan.deletes;
+    return files_read(name, option_is_set(m->a, &option_exact), &m->plan.nodes) ? EXIT_DONE
+                                                                                : EXIT_USAGE;
+}
+
 static int relocate(struct import *m, const char *to)
 {
     coord_stat stat;
     int code = fetch_stat(m->cell, to, &stat);
     if (code == EXIT_DONE)
-        nodes_move(&m->nodes, paths_inside(to));
+        nodes_move(&m->plan.nodes, paths_inside(to));
     return code;
 }
 
-static void compare(void *context, const struct walk_node *found)
+static int check_sizes(const struct plan *p)
 {
-    struct import *m = context;
-    struct item *item = &m->nodes.items[found->source];
-    enum action *action = &m->actions[found->source];
-    bool is_parent = found->source + 1 < m->nodes.count && nodes_within(item[1].path, item->path);
-    item->generation = found->stat->content_generation;
-    if (found->stat->owner_session != 0)
-        *action = option_is_set(m->a, &option_skip) && !is_parent ? SKIP : OWNED;
-    else if (item->implied || item_has_value(item, found->value, found->length))
-        *action = UNCHANGED;
-    else if (option_is_set(m->a, &option_skip))
-        *action = SKIP;
-    else
-        *action = option_is_set(m->a, &option_overwrite) ? UPDATE : CONFLICT;
-    /* A child or new content keeps it anyway. */
-    item->transient =
-        found->stat->transient && !is_parent && (*action != UPDATE || item->length == 0);
-}
-
-/* Reading every target also makes the cell check its path. */
-static int plan(struct import *m)
-{
-    m->counts[SKIP] = nodes_drop_ephemerals(&m->nodes);
-    if (m->counts[SKIP] > 0)
-        text_message("ephemeral nodes skipped: %zu", m->counts[SKIP]);
-    size_t count = m->nodes.count;
-    struct source *targets = memory_resize(NULL, count, sizeof(*targets));
-    m->actions = memory_resize(NULL, count, sizeof(*m->actions));
-    for (size_t i = 0; i < count; i++) {
-        targets[i] = (struct source){.path = walk_address(m->nodes.items[i].path)};
-        m->actions[i] = CREATE;
-    }
-    const struct walk w = {.bytes_max = SIZE_MAX, .visit = compare, .context = m};
-    int code = fetch_walk(m->cell, w, targets, count);
-    for (size_t i = 0; i < count; i++) {
-        free((char *)targets[i].path);
-        m->counts[m->actions[i]]++;
-    }
-    free(targets);
-    return code;
-}
-
-static int check_sizes(const struct import *m)
-{
-    for (size_t i = 0; i < m->nodes.count; i++) {
-        const struct item *item = &m->nodes.items[i];
-        if (m->actions[i] > UPDATE || item->length <= NODES_CONTENT_BYTES_MAX)
+    for (size_t i = 0; i < p->nodes.count; i++) {
+        const struct item *item = &p->nodes.items[i];
+        if (p->actions[i] > PLAN_UPDATE || item->length <= NODES_CONTENT_BYTES_MAX)
             continue;
         return text_fail(EXIT_USAGE, "%s: the content has %zu bytes; the limit is %d", item->path,
                          item->length, NODES_CONTENT_BYTES_MAX);
@@ -135,71 +124,90 @@ static int check_sizes(const struct import *m)
     return EXIT_DONE;
 }
 
-static int check_conflicts(const struct import *m)
+static int check_conflicts(const struct plan *p)
 {
     size_t conflicts = 0;
-    for (size_t i = 0; i < m->nodes.count; i++)
-        if (m->actions[i] >= CONFLICT && conflicts++ < CONFLICTS_SHOWN_MAX)
-            text_message("%s: exists %s", m->nodes.items[i].path,
-                         m->actions[i] == OWNED ? "as an ephemeral node" : "with other content");
+    for (size_t i = 0; i < p->nodes.count; i++)
+        if (p->actions[i] >= PLAN_CONFLICT && conflicts++ < CONFLICTS_SHOWN_MAX)
+            text_message("%s: exists %s", p->nodes.items[i].path,
+                         p->actions[i] == PLAN_OWNED ? "as an ephemeral node"
+                                                     : "with other content");
     if (conflicts == 0)
         return EXIT_DONE;
     return text_fail(EXIT_REFUSED, "%zu conflict%s; nothing was written%s", conflicts,
                      conflicts == 1 ? "" : "s",
-                     m->counts[CONFLICT] > 0 ? "; use --overwrite or --skip-existing" : "");
+                     p->counts[PLAN_CONFLICT] > 0 ? "; use --overwrite or --skip-existing" : "");
 }
 
-static coord_error add_write(coord_txn *txn, const struct item *item, bool is_top)
+static coord_error add_change(coord_txn *txn, const struct plan *p, size_t index)
 {
+    const struct item *item = &p->nodes.items[index];
     coord_write_options options = COORD_WRITE_OPTIONS_INIT;
     options.if_content_generation = item->generation;
-    options.flags = is_top && item->generation == 0 ? COORD_PARENTS : 0;
+    options.flags = index == 0 && item->generation == 0 ? COORD_PARENTS : 0;
     char *path = walk_address(item->path);
-    coord_error error = (item->generation == 0 ? coord_txn_create : coord_txn_set)(
-        txn, path, item->value, item->length, &options);
+    coord_error error = p->actions[index] == PLAN_DELETE
+                            ? coord_txn_delete(txn, path, &options)
+                            : (item->generation == 0 ? coord_txn_create : coord_txn_set)(
+                                  txn, path, item->value, item->length, &options);
     free(path);
     return error;
+}
+
+/* Returns the index after the nodes from `first` on whose changes fit one transaction. */
+static size_t batch_end(const struct plan *p, size_t first, size_t bytes_max)
+{
+    size_t end = first;
+    for (size_t count = 0, bytes = 0; end < p->nodes.count; end++) {
+        if (p->actions[end] > PLAN_DELETE)
+            continue;
+        bytes += p->nodes.items[end].length;
+        if (++count > COORD_TXN_PARTS_MAX || bytes > bytes_max)
+            break;
+    }
+    return end;
 }
 
 static int write_batch(struct import *m)
 {
     const char *paths[COORD_TXN_PARTS_MAX];
-    size_t count = 0, bytes = 0;
+    size_t count = 0, end = batch_end(&m->plan, m->next, m->batch_bytes_max);
     coord_txn *txn = NULL;
     coord_txn_result *result = NULL;
+    int code = EXIT_DONE;
     coord_error error = coord_txn_new(m->cell->session, &txn);
-    for (; error == COORD_OK && m->next < m->nodes.count && count < COORD_TXN_PARTS_MAX &&
-           bytes < BATCH_BYTES;
-         m->next++) {
-        const struct item *item = &m->nodes.items[m->next];
-        if (m->actions[m->next] > UPDATE)
+    for (size_t i = m->next; error == COORD_OK && i < end; i++) {
+        if (m->plan.actions[i] > PLAN_DELETE)
             continue;
-        error = add_write(txn, item, m->next == 0);
-        paths[count++] = item->path;
-        bytes += item->length;
+        error = add_change(txn, &m->plan, i);
+        paths[count++] = m->plan.nodes.items[i].path;
     }
     if (error == COORD_OK)
         error = coord_txn_commit(txn, m->a->deadline_ms, &result);
     if (error == COORD_OK) {
+        m->next = end;
         m->written += count;
+        m->transactions++;
+    } else if (error == COORD_ERR_TOO_LARGE && m->batch_bytes_max > BATCH_BYTES_MAX) {
+        m->batch_bytes_max = BATCH_BYTES_MAX; /* a Byzantine cell takes less */
     } else {
         size_t part = result != NULL ? result->failed : 0;
         progress_end(&m->progress);
-        cell_refused(m->cell, part > 0 && part <= count ? paths[part - 1] : "import", error);
+        code = cell_refused(m->cell, part > 0 && part <= count ? paths[part - 1] : "import", error);
     }
     coord_txn_result_free(result);
     coord_txn_free(txn);
-    return cell_exit_code(error);
+    return code;
 }
 
 static int pin_transients(const struct import *m)
 {
     int code = EXIT_DONE;
-    for (size_t i = 0; code == EXIT_DONE && i < m->nodes.count; i++) {
-        if (!m->nodes.items[i].transient)
+    for (size_t i = 0; code == EXIT_DONE && i < m->plan.nodes.count; i++) {
+        if (!m->plan.nodes.items[i].transient)
             continue;
         coord_stat stat;
-        char *path = walk_address(m->nodes.items[i].path);
+        char *path = walk_address(m->plan.nodes.items[i].path);
         code = ensure_node(m->cell, path, NULL, &stat);
         free(path);
     }
@@ -215,7 +223,15 @@ static int say_how_far(const struct import *m, size_t total, int code)
 
 static int write_all(struct import *m)
 {
-    size_t total = m->counts[CREATE] + m->counts[UPDATE];
+    const struct plan *p = &m->plan;
+    size_t total = p->counts[PLAN_CREATE] + p->counts[PLAN_UPDATE] + p->counts[PLAN_DELETE];
+    m->batch_bytes_max =
+        batch_end(p, 0, WHOLE_BYTES_MAX) == p->nodes.count ? WHOLE_BYTES_MAX : BATCH_BYTES_MAX;
+    if (option_is_set(m->a, &option_dry_run)) {
+        for (; total > 0 && m->next < p->nodes.count; m->transactions++)
+            m->next = batch_end(p, m->next, m->batch_bytes_max);
+        return EXIT_DONE;
+    }
     progress_begin(&m->progress, "import", PROGRESS_RECORDS);
     while (m->written < total) {
         int code = write_batch(m);
@@ -228,55 +244,69 @@ static int write_all(struct import *m)
     return code == EXIT_DONE ? code : say_how_far(m, total, code);
 }
 
-static void report(const struct import *m)
+static const char *const verbs[] = {"create", "update", "delete"};
+
+static void report_text(const struct import *m, bool dry_run)
 {
-    static const char *const verbs[] = {"create", "update"};
-    static const char *const totals[] = {"created", "updated", "unchanged", "skipped"};
-    bool dry_run = option_is_set(m->a, &option_dry_run);
-    if (m->a->format != OUTPUT_JSON) {
-        for (size_t i = 0; dry_run && i < m->nodes.count; i++)
-            if (m->actions[i] <= UPDATE)
-                text_line("%s  %s", verbs[m->actions[i]], m->nodes.items[i].path);
-        text_line("%zu created, %zu updated, %zu unchanged, %zu skipped%s", m->counts[CREATE],
-                  m->counts[UPDATE], m->counts[UNCHANGED], m->counts[SKIP],
-                  dry_run ? " (dry run: nothing was written)" : "");
-        return;
-    }
+    const struct plan *p = &m->plan;
+    char deleted[48] = "";
+    for (size_t i = 0; dry_run && i < p->nodes.count; i++)
+        if (p->actions[i] <= PLAN_DELETE)
+            text_line("%s  %s", verbs[p->actions[i]], p->nodes.items[i].path);
+    if (p->deletes)
+        snprintf(deleted, sizeof(deleted), "%zu deleted, ", p->counts[PLAN_DELETE]);
+    text_line("%zu created, %zu updated, %s%zu unchanged, %zu skipped%s", p->counts[PLAN_CREATE],
+              p->counts[PLAN_UPDATE], deleted, p->counts[PLAN_UNCHANGED], p->counts[PLAN_SKIP],
+              dry_run ? " (dry run: nothing was written)" : "");
+    if (m->transactions > 1)
+        text_line("not atomic: the import %s several transactions (%zu)",
+                  dry_run ? "would take" : "took", m->transactions);
+}
+
+static void report_json(const struct import *m, bool dry_run)
+{
+    static const char *const totals[] = {"created", "updated", "deleted", "unchanged", "skipped"};
+    const struct plan *p = &m->plan;
     cJSON *object = cJSON_CreateObject();
     json_add_bool(object, "dry_run", dry_run);
-    for (size_t i = CREATE; i <= SKIP; i++)
-        json_add_u64(object, totals[i], m->counts[i]);
+    for (size_t i = PLAN_CREATE; i <= PLAN_SKIP; i++)
+        json_add_u64(object, totals[i], p->counts[i]);
+    json_add_u64(object, "transactions", m->transactions);
     cJSON *changes = dry_run ? cJSON_AddArrayToObject(object, "changes") : NULL;
-    for (size_t i = 0; dry_run && i < m->nodes.count; i++) {
-        if (m->actions[i] > UPDATE)
+    for (size_t i = 0; dry_run && i < p->nodes.count; i++) {
+        if (p->actions[i] > PLAN_DELETE)
             continue;
         cJSON *change = json_append_object(changes);
-        json_add_text(change, "path", m->nodes.items[i].path);
-        json_add_text(change, "action", verbs[m->actions[i]]);
+        json_add_text(change, "path", p->nodes.items[i].path);
+        json_add_text(change, "action", verbs[p->actions[i]]);
     }
     json_finish(object, false, stdout);
 }
 
 static int data_import(struct cell *cell, const struct arguments *a)
 {
-    struct import m = {.cell = cell, .a = a};
+    struct import m = {.cell = cell,
+                       .a = a,
+                       .plan = {.overwrites = option_is_set(a, &option_overwrite),
+                                .skips_existing = option_is_set(a, &option_skip),
+                                .deletes = option_is_set(a, &option_delete)}};
+    bool dry_run = option_is_set(a, &option_dry_run);
     int code = load(&m);
-    if (code == EXIT_DONE && !option_is_set(a, &option_dry_run))
+    if (code == EXIT_DONE && !dry_run)
         code = cell_need_session(cell);
     if (code == EXIT_DONE && a->operands_count > 1)
         code = relocate(&m, a->operands[1]);
     if (code == EXIT_DONE)
-        code = plan(&m);
+        code = plan_make(&m.plan, cell);
     if (code == EXIT_DONE)
-        code = check_sizes(&m);
+        code = check_sizes(&m.plan);
     if (code == EXIT_DONE)
-        code = check_conflicts(&m);
-    if (code == EXIT_DONE && !option_is_set(a, &option_dry_run))
+        code = check_conflicts(&m.plan);
+    if (code == EXIT_DONE)
         code = write_all(&m);
     if (code == EXIT_DONE)
-        report(&m);
-    free(m.actions);
-    nodes_release(&m.nodes);
+        (a->format == OUTPUT_JSON ? report_json : report_text)(&m, dry_run);
+    plan_release(&m.plan);
     return code;
 }
 
@@ -289,17 +319,22 @@ static const char *check_import(const struct arguments *a)
 
 static const struct command rows[] = {
     {.name = "import",
-     .summary = "create the nodes of an export, also of etcd or Consul",
-     .details = "With NEW_PATH, the top node of the export gets that path. Nothing is written if\n"
-                "a line is invalid or a node exists with other content. No node is deleted.\n"
-                "A large import is not atomic; if it stops, run it again. Without FILE, or with\n"
-                "-, reads standard input.\n"
-                "FILE may also be the output of 'etcdctl get --prefix -w json' or of\n"
-                "'consul kv export'. Keys with a lease are skipped, like ephemeral nodes.\n",
+     .summary = "create the nodes of a folder or an export, also of etcd or Consul",
+     .details = "With NEW_PATH, the folder or the top node of the export gets that path. Nothing\n"
+                "is written if the source is invalid or a node exists with other content. Up to\n"
+                "128 changes and 2 MiB are one transaction. A larger import deletes last; if it\n"
+                "stops, run it again. Job records and leaders' values are skipped, and --delete\n"
+                "also leaves ephemeral and locked nodes.\n"
+                "In a FOLDER, .git and coordctl's marker files are skipped, .coordctl-value is\n"
+                "the content of a directory, and a text file of one line loses its line break.\n"
+                "Without FILE, or with -, reads standard input. FILE may also be the output of\n"
+                "'etcdctl get --prefix -w json' or of 'consul kv export'. Keys with a lease are\n"
+                "skipped, like ephemeral nodes.\n",
      .example = "import --dry-run app.jsonl /staging/app",
-     .form = {.operands = "[FILE [NEW_PATH]]",
+     .form = {.operands = "[FILE|FOLDER [NEW_PATH]]",
               .operands_max = 2,
-              .options = {&option_dry_run, &option_overwrite, &option_skip},
+              .options = {&option_dry_run, &option_overwrite, &option_skip, &option_delete,
+                          &option_exact, &option_prefix},
               .check = check_import},
      .run = data_import},
 };

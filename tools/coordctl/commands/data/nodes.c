@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
-#include "tools/common/tree.h"
+
+enum { PATH_BYTES_MAX = 1024, NAME_BYTES_MAX = 255, LEVELS_MAX = 64 };
 
 static void item_release(struct item *item)
 {
@@ -57,16 +59,43 @@ bool nodes_within(const char *path, const char *top)
            (length == 1 || path[length] == '\0' || path[length] == '/');
 }
 
-size_t nodes_drop_ephemerals(struct nodes *n)
+const char *nodes_check_path(const char *path)
+{
+    size_t length = strlen(path), levels = 0;
+    if (length > PATH_BYTES_MAX)
+        return "the path is longer than 1024 bytes";
+    for (size_t at = 0, step; at < length; at += step) {
+        uint32_t code;
+        step = utf8_decode(path + at, length - at, &code);
+        if (step == 0)
+            return "the path is not UTF-8";
+        if (code < ' ' || (code >= 0x7f && code <= 0x9f))
+            return "the path has a control character";
+        if (code == '/' && strcspn(path + at + 1, "/") > NAME_BYTES_MAX)
+            return "the path has a component longer than 255 bytes";
+        levels += code == '/';
+    }
+    return levels > LEVELS_MAX ? "the path has more than 64 levels" : NULL;
+}
+
+void nodes_drop_unwanted(struct nodes *n)
 {
     size_t before = n->count;
     n->count = 0;
     for (size_t i = 0; i < before; i++) {
-        if (n->items[i].ephemeral)
+        if (n->items[i].unwanted)
             item_release(&n->items[i]);
         else
             n->items[n->count++] = n->items[i];
     }
+}
+
+size_t nodes_drop_ephemerals(struct nodes *n)
+{
+    size_t before = n->count;
+    for (size_t i = 0; i < before; i++)
+        n->items[i].unwanted = n->items[i].ephemeral;
+    nodes_drop_unwanted(n);
     return before - n->count;
 }
 
@@ -98,7 +127,22 @@ char *nodes_moved_path(const char *path, const char *from, const char *to)
     return *rest == '\0' ? memory_join(to, "", "") : tree_path(to, rest + (*rest == '/'));
 }
 
-static void cut_to_parent(char *path)
+static int to_path(const void *path, const void *item)
+{
+    return nodes_compare(path, ((const struct item *)item)->path);
+}
+
+struct item *nodes_find(const struct nodes *n, const char *path)
+{
+    return bsearch(path, n->items, n->count, sizeof(*n->items), to_path);
+}
+
+bool nodes_is_parent(const struct nodes *n, size_t index)
+{
+    return index + 1 < n->count && nodes_within(n->items[index + 1].path, n->items[index].path);
+}
+
+void nodes_cut_to_parent(char *path)
 {
     char *slash = strrchr(path, '/');
     slash[slash == path] = '\0';
@@ -113,7 +157,7 @@ void nodes_connect(struct nodes *n)
         const char *other = n->items[i > 0 ? i - 1 : given - 1].path;
         char *above = memory_join(n->items[i].path, "", "");
         while (!nodes_within(other, above)) {
-            cut_to_parent(above);
+            nodes_cut_to_parent(above);
             if (i == 0 || !nodes_within(other, above))
                 nodes_add(n, above, "", 0)->implied = true;
         }

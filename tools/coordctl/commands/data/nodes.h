@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "tools/common/tree.h"
+
 /* The cell refuses a larger write. A client of ZooKeeper may have stored more. */
 enum { NODES_CONTENT_BYTES_MAX = 256 << 10 };
 
@@ -18,6 +20,8 @@ struct item {
     bool transient; /* in the cell it exists only for a lock */
     bool implied;   /* the file says that it exists, but gives no content */
     bool zookeeper; /* in a ZooKeeper tree; false if that is unknown */
+    bool unwanted;  /* nodes_drop_unwanted removes it */
+    enum tree_lock lock;
 };
 
 struct nodes {
@@ -33,16 +37,24 @@ int nodes_compare(const char *a, const char *b);
 void nodes_sort(struct nodes *n);
 /* Whether `path` is `top` or lies below it. */
 bool nodes_within(const char *path, const char *top);
+/* Returns NULL, or why the cell would not create a node at this absolute path (N1). */
+const char *nodes_check_path(const char *path);
+void nodes_drop_unwanted(struct nodes *n);
 /* Returns how many there were. */
 size_t nodes_drop_ephemerals(struct nodes *n);
 /* The same for transient nodes with nothing else below them. The top of the sorted list stays. */
 size_t nodes_drop_transients(struct nodes *n);
 bool item_has_value(const struct item *item, const void *value, size_t length);
+/* The root stays as it is. */
+void nodes_cut_to_parent(char *path);
 /* The new path of a node when its ancestor `from` becomes `to`. The caller frees it. */
 char *nodes_moved_path(const char *path, const char *from, const char *to);
 
 /* These need a sorted list that is not empty. */
 
+/* NULL if there is none. */
+struct item *nodes_find(const struct nodes *n, const char *path);
+bool nodes_is_parent(const struct nodes *n, size_t index);
 /* Adds implied nodes until the list is one subtree. Its top is then the first item. */
 void nodes_connect(struct nodes *n);
 /* Gives the top of a subtree a new path. */

@@ -15,3 +15,8 @@ const struct option_row option_always_subtree = {.name = "recursive",
                                                  .letter = 'r',
                                                  .kind = OPTION_SWITCH,
                                                  .help = "include all descendants (the default)"};
+const struct option_row option_prefix = {
+    .name = "prefix",
+    .kind = OPTION_TEXT,
+    .argument = "KEY",
+    .help = "the prefix that was exported from etcd or Consul; / for all"};
