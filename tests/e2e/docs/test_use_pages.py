@@ -20,7 +20,7 @@ class Page(manual.Page):
 
     def put(self, nodes):
         for path, content in nodes.items():
-            self.cell.ok("put", "--parents", path, input=content, text=isinstance(content, str))
+            self.cell.ok("put", "--parents", path, "-", input=content, text=isinstance(content, str))
 
     def start_program(self, heading):
         """Builds and starts the C program under the heading."""
@@ -181,47 +181,48 @@ class Data(Page):
         self.follow("Export and import")
         self.assertEqual(self.cell.ok("get", "/staging/settings/port"), "8080\n")
 
-    def publish(self, files):
-        """Runs the page's script in a plain sh, on a folder with exactly these files."""
+    def commit(self, files):
+        """Commits and pushes a folder with exactly these files."""
         shutil.rmtree(self.folder / "settings", ignore_errors=True)
         for name, content in files.items():
-            (self.folder / "settings").mkdir(exist_ok=True)
+            (self.folder / "settings" / name).parent.mkdir(parents=True, exist_ok=True)
             (self.folder / "settings" / name).write_bytes(content)
+        self._script("[ -e .git ] || { git init -q -b main; git init -q --bare origin; git remote add origin origin; }\n"
+                     "git add settings; git -c user.name=t -c user.email=t@example.org commit -qm change\n"
+                     "git push -q origin main")
+
+    def publish(self):
         return cell.run(["sh", "-c", self.documented("Publish settings from git", "sh")], 120, **self._options())
 
     def published(self):
         return {name: self.cell.ok("get", "-o", "raw", f"/app/settings/{name}", text=False)
                 for name in self.cell.ok("ls", "/app/settings").split()}
 
-    def test_publishing_is_one_transaction_with_the_deletions(self):
-        self.put({"/app/settings/extra": "1", "/app/settings/port": "80", "/app/settings/same": "s", "/app/primary": "a"})
-        files = {"port": b"8080\n", "same": b"s", "empty": b"", "bytes": bytes(range(256)) + b"\0" * 64, "dash": b"--parents"}
-        done = self.publish(files)
-        self.assertEqual((done.returncode, done.stdout.count("revision")), (0, 1), done.stderr)
-        self.assertNotIn("same", done.stdout)
-        self.assertEqual(self.published(), files)
+    def test_publishing_makes_the_nodes_equal_to_the_files_whatever_their_names(self):
+        self.put({r"/app/settings/x\nput\t\057app\057primary\tb": "1", "/app/settings/port": "80", "/app/primary": "a"})
+        self.commit({"port": b"8080\n", "empty": b"", "bytes": bytes(range(256))})
+        self.follow("Publish settings from git")
+        self.assertEqual(self.published(), {"port": b"8080", "empty": b"", "bytes": bytes(range(256))})
         self.assertEqual(self.cell.ok("get", "/app/primary"), "a\n")
-        again = self.publish(files)
-        self.assertEqual((again.returncode, again.stdout), (0, ""))
 
-    def test_publishing_changes_nothing_without_the_folder_or_beyond_128_changes(self):
-        self.cell.ok("txn", "-f", "-", input="".join(f"put /app/settings/{i} x --parents\n" for i in range(128)))
-        before = self.cell.ok("export", "/app/settings")
-        for files in {}, {"new": b"1"}:
-            self.assertNotEqual(self.publish(files).returncode, 0)
-            self.assertEqual(self.cell.ok("export", "/app/settings"), before)
-        self.assertEqual(self.publish({"0": b"y"}).returncode, 0)
-        self.assertEqual(self.published(), {"0": b"y"})
+    def test_a_job_publishes_only_the_tip_of_the_branch(self):
+        self.commit({"port": b"1"})
+        self.commit({"port": b"2"})
+        self.follow("Publish settings from git")
+        self._script("git checkout -q HEAD~1")
+        self.assertEqual(self.publish().returncode, 0)
+        self._script("rm -rf origin")
+        self.assertNotEqual(self.publish().returncode, 0)
+        self.assertEqual(self.published(), {"port": b"2"})
 
     def test_an_earlier_value(self):
-        commit = "git add settings; git -c user.name=t -c user.email=t@example.org commit -qm change"
-        self._script("git init -q")
-        self.publish({"port": b"8080"})
-        self._script(f"{commit}; coordctl backup prod.backup")
-        self.publish({"port": b"1"})
-        self._script(commit)
+        for port in b"8080", b"1":
+            self.commit({"port": port})
+            self.follow("Publish settings from git")
+            self._script("[ -e prod.backup ] || coordctl backup prod.backup")
         self.follow("Get an earlier value back")
         self.assertEqual(self.published(), {"port": b"1"})
+        self.commit({"port": (self.folder / "settings/port").read_bytes()})
         self.follow("Publish settings from git")
         self.assertEqual(self.published(), {"port": b"8080"})
 
@@ -284,6 +285,27 @@ class Render(Page):
             path = self.folder / name
             cell.until(lambda: path.exists() and text in path.read_text(), 10, name)
         self.assertEqual(service.wait(), -1, "SIGHUP")
+
+    def test_a_version_that_does_not_start_stops_only_one_machine(self):
+        self.put({"/app/config": "blue"})
+        self.program("systemctl", "cp app.conf loaded; ! grep -q mistake loaded")
+        (step,) = manual.steps_by_heading("use/render.md")["Reload one machine at a time"]
+        folders, machines = [self.folder / name for name in "abc"], []
+        for folder in folders:
+            folder.mkdir()
+            (folder / "loaded").touch()
+            options = {**self._options(), "cwd": folder}
+            machines.append(self.enterContext(cell.Running(["sh", "-c", "exec " + step.command], **options)))
+
+        def count(version):
+            return sum((folder / "loaded").read_text() == version for folder in folders)
+
+        cell.until(lambda: count("blue") == 3, 30, "all machines run the first version")
+        self.put({"/app/config": "mistake"})
+        cell.until(lambda: all("exit" in machine.complained() for machine in machines), 30, "each machine has had its turn")
+        self.assertEqual((count("mistake"), count("blue")), (1, 2))
+        self.put({"/app/config": "green"})
+        cell.until(lambda: count("green") == 3, 60, "all machines run the next version")
 
     def test_machines_reload_one_at_a_time(self):
         """Each machine is a folder. Its restart lasts until the test lets it end."""
