@@ -6,6 +6,7 @@ import pathlib
 import shlex
 import tempfile
 import unittest
+from collections.abc import Callable
 
 from exports import exported, own
 from support import cell, secure
@@ -151,7 +152,8 @@ class Live(unittest.TestCase):
 
 class Files(unittest.TestCase):
     def test_an_open_prefix_must_be_stated(self):
-        for form in etcd, consul:
+        forms: list[Callable[..., str]] = [etcd, consul]
+        for form in forms:
             for number, keys in enumerate(
                 (["app/db/host", "app/db/port"], ["app/db/host"], ["app/db/", "app/db/host"])
             ):

@@ -99,7 +99,7 @@ class Files(Case):
             ("skipped file", lambda at: at.symlink_to(".git/config")),
             ("no file", lambda at: at.symlink_to("missing")),
             ("contains it", lambda at: at.symlink_to(".")),
-            ("special file", os.mkfifo),
+            ("special file", lambda at: os.mkfifo(at.as_posix())),
             ("no regular file", lambda at: at.with_name(".coordctl-value").mkdir()),
             ("control character", lambda at: at.with_name("z\n").touch()),
             ("control character", lambda at: at.with_name("z\x85").touch()),
