@@ -25,6 +25,8 @@ ENDS_EARLY = r"[ML](\d\d?|[1-4]\d\d|5[0-8]\d)\.\d [\d.]+h0$"  # the present is a
 
 
 class Outages(unittest.TestCase):
+    consoles: dict
+
     @classmethod
     def setUpClass(cls):
         cls.cell = cls.enterClassContext(cell.Cell(3))
