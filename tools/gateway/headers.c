@@ -8,6 +8,7 @@
 
 struct inspection {
     struct MHD_Connection *connection;
+    bool may_have_body;
     size_t lengths_count; /* Content-Length and Transfer-Encoding */
     struct problem why;
     bool ok;
@@ -40,7 +41,8 @@ static bool check_value(struct inspection *in, const char *name, const char *val
         return problem_set(&in->why, "%s: is given twice", name);
     if (is(name, "Content-Range"))
         return problem_set(&in->why, "Content-Range: a node can only be written whole");
-    if (is(name, "Content-Encoding") && value[0] != '\0' && !is(value, "identity"))
+    if (in->may_have_body && is(name, "Content-Encoding") && value[0] != '\0' &&
+        !is(value, "identity"))
         return problem_set(&in->why, "Content-Encoding: the gateway decodes nothing; send the body "
                                      "without this header, as it is to be stored");
     if (is(name, "Transfer-Encoding") && !is(value, "chunked"))
@@ -61,7 +63,10 @@ static enum MHD_Result inspect(void *context, enum MHD_ValueKind kind, const cha
 
 bool headers_admit(struct exchange *x, const char *method)
 {
-    struct inspection in = {.connection = x->connection, .ok = true};
+    struct inspection in = {.connection = x->connection,
+                            .may_have_body =
+                                strcmp(method, "PUT") == 0 || strcmp(method, "POST") == 0,
+                            .ok = true};
     (void)MHD_get_connection_values(x->connection, MHD_HEADER_KIND, inspect, &in);
     if (in.ok && in.lengths_count == 0 && strcmp(method, "PUT") == 0)
         in.ok = problem_set(&in.why, "Content-Length: a PUT needs it, with 0 for an empty value");

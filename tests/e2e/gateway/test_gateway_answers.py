@@ -273,6 +273,7 @@ class Bodies(Case):
         ):
             self.assertRegex(put(headers, body), "^HTTP/1.1 200 ")
             self.assertEqual(self.g.ask("GET", "/v1/nodes/doubt").body, stored)
+        self.g.ask("GET", "/v1/nodes/doubt", **{"Content-Encoding": "gzip"}).expect(200)  # it has no body
 
 
 if __name__ == "__main__":
