@@ -204,6 +204,7 @@ class Changes(Case):
         self.refused(1, "the source is empty", *SYNC, input=saved.splitlines()[0])
         self.refused(2, "no nodes", *SYNC, "-", self.top, input="")
         self.refused(2, "--prefix", *SYNC, input=saved + '{"path":"/other","content":"1"}')
+        self.refused(2, "ends with a slash", *SYNC, self.folder({"a": b"1"}), "/ls/local/")
         own.ok("import", "--delete", input=saved)
         self.assertEqual(self.nodes(), {"": b"", "/a": b"1"})
 

@@ -312,6 +312,9 @@ static int data_import(struct cell *cell, const struct arguments *a)
 
 static const char *check_import(const struct arguments *a)
 {
+    const char *path = a->operands_count > 1 ? a->operands[1] : "";
+    if (option_is_set(a, &option_delete) && strlen(path) > 1 && path[strlen(path) - 1] == '/')
+        return "--delete: NEW_PATH ends with a slash, as after a variable that is not set";
     return option_is_set(a, &option_overwrite) && option_is_set(a, &option_skip)
                ? "--overwrite and --skip-existing exclude each other"
                : NULL;
