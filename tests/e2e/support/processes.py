@@ -126,10 +126,15 @@ def processes_with(text):
 
 def children(pid, witnesses=False):
     """The children of its main thread: either the witnesses of its sessions, or the others."""
-    def is_witness(child):
+    def words_of(child):
         with contextlib.suppress(OSError), open(f"/proc/{child}/cmdline", "rb") as file:
-            return file.read().startswith(b"coord-witness\0")
-        return False
+            return file.read()
+        return b""
+
+    def is_witness(child):
+        # posix_spawn returns in the middle of the exec, while the child has no command line yet.
+        until(lambda: words_of(child) or state_of(child) not in ("R", "D"), 10, f"{child} has a command line")
+        return words_of(child).startswith(b"coord-witness\0")
     with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
         return [int(word) for word in file.read().split() if is_witness(word) == witnesses]
 
