@@ -19,6 +19,7 @@ _WATCHES = "cell/test_watches.py Watches"
 _BYSTANDER_P99 = "a bystander's write beside many watches, p99, ms"
 _BYSTANDER_MAX = "a bystander's slowest write beside many watches, ms"
 _RENDER = "coordctl/test_render.py Render.test_files_stay_whole_under_changes_and_kills"
+_IMPORT = "coordctl/test_import_folder.py Size.test_ten_thousand_files_take_at_most_200_round_trips"
 ROWS = (
     Row("cell/test_crash.py Crash.test_a_killed_follower_is_not_noticed_and_catches_up",
         "the slowest write while two followers are killed, ms", 8000),
@@ -38,6 +39,9 @@ ROWS = (
     Row("coordctl/test_console_page.py Page.test_a_folder_of_100000_nodes_stays_usable",
         "the console opens a folder of 100,000 nodes and finds one, s", 10),
     Row("coordctl/test_console_outages.py Outages", "all views of the console report an outage, s", 3),
+    Row(_IMPORT, "requests of a first import", 200),
+    Row(_IMPORT, "requests of an unchanged import", 200),
+    Row(_IMPORT, "requests of an import that changes every file", 200),
     Row("docs/test_redis_standby.py Redis", "seconds until a frozen primary is replaced", 10),
     Row("coordctl/test_slew.py Slew.test_a_slow_holder_gives_up_when_its_lease_ends",
         "a holder with a slow clock reports its loss after the end of its lease, s", 0.1),

@@ -192,7 +192,7 @@ class Discovery(manual.Page):
         third.wait()
         requests.reach(self.one)
         self.assertEqual(requests.failures, [])
-        cell.measured("requests", requests.answers.total())
+        print("requests:", requests.answers.total())
 
     def test_a_sidecar(self):
         self.follow("Beside a program")

@@ -6,6 +6,7 @@ They run on overlays of this machine's folders, with a stand-in for systemctl. t
 import os
 import pathlib
 import shlex
+import subprocess
 import tempfile
 import unittest
 
@@ -149,7 +150,7 @@ class Installers(unittest.TestCase):
 
     def test_the_check_of_a_server_that_has_joined_lacks_the_arguments_of_the_join(self):
         words = "join", "--dir", "data", "--address", "d:7400", "--timeout=5s", "--tls", "off", "coord1.4.secret@a:7400"
-        running = self.enterContext(cell.Running(["sh", "-c", "echo; sleep infinity; :", *words]))
+        running = self.enterContext(cell.Running(["sh", "-c", "echo; read line", *words], stdin=subprocess.PIPE))
         running.line()
         (self.home / "coordd.pid").write_text(str(running.process.pid))
         (self.home / "coordd").write_text('#!/bin/sh\necho "$@"\n')
