@@ -5,6 +5,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <string.h>
+#include <time.h>
 
 #include "coordd/daemon/tls_files.h"
 #include "libcoord/base/check.h"
@@ -47,8 +48,9 @@ static bool clients_can_accept(const struct security *s, char *why)
     X509 *own = SSL_CTX_get0_certificate(s->context);
     const char *problem = X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1
                               ? "is not a server's: it needs the key usage serverAuth"
-                          : X509_cmp_current_time(X509_get0_notAfter(own)) < 0 ? "has expired"
-                                                                               : NULL;
+                          : ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), time(NULL)) == -1
+                              ? "has expired"
+                              : NULL;
     if (problem != NULL)
         (void)snprintf(why, SECURITY_WHY_BYTES, "%.240s/cert.pem: the certificate %s", s->dir,
                        problem);
@@ -122,7 +124,10 @@ SSL *security_accept(struct security *s, int fd)
 SSL *security_connect(struct security *s, int fd, const char *host)
 {
     SSL *ssl = begin(s, fd);
-    CHECK(SSL_set1_host(ssl, host) == 1);
+    X509_VERIFY_PARAM *expected = SSL_get0_param(ssl);
+    CHECK(X509_VERIFY_PARAM_set1_ip_asc(expected, host) == 1 ||
+          X509_VERIFY_PARAM_set1_host(expected, host, 0) == 1);
+    ERR_clear_error();
     SSL_set_connect_state(ssl);
     return ssl;
 }

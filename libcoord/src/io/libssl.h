@@ -17,7 +17,7 @@
     X(PEM_bytes_read_bio_secmem) X(PEM_read_bio_X509_AUX) X(PEM_read_bio_X509_CRL) X(SSL_CTX_ctrl) \
     X(SSL_CTX_free) X(SSL_CTX_get0_certificate) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
     X(SSL_CTX_use_certificate) X(SSL_certs_clear) X(SSL_ctrl) X(SSL_do_handshake) X(SSL_free) \
-    X(SSL_get_error) X(SSL_get_verify_result) X(SSL_new) X(SSL_read) X(SSL_set1_host) \
+    X(SSL_get_error) X(SSL_get_verify_result) X(SSL_new) X(SSL_read) X(SSL_get0_param) \
     X(SSL_set_alpn_protos) X(SSL_set_bio) X(SSL_set_cert_cb) X(SSL_set_connect_state) \
     X(SSL_set_hostflags) X(SSL_set_verify) X(SSL_use_PrivateKey) X(SSL_write) \
     X(TLS_client_method) X(X509_CRL_free) X(X509_CRL_get0_by_cert) X(X509_get_issuer_name) \
@@ -26,11 +26,12 @@
     X(X509_STORE_set_flags) X(X509_check_private_key) X(X509_free) \
     X(EVP_PKEY_get0_type_name) X(EVP_PKEY_get_group_name) X(OPENSSL_sk_pop) \
     X(X509_verify_cert_error_string) X(d2i_AutoPrivateKey) X(SSL_clear_options) \
-    X(SSL_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host) \
+    X(X509_VERIFY_PARAM_add1_host) X(SSL_get0_peer_certificate) X(X509_check_host) \
     X(EVP_Digest) X(EVP_sha256) X(EVP_aes_256_ctr) X(EVP_CIPHER_CTX_new) X(EVP_CIPHER_CTX_free) \
     X(EVP_EncryptInit_ex) X(EVP_EncryptUpdate) X(EVP_MD_CTX_new) X(EVP_MD_CTX_free) \
     X(EVP_DigestVerifyInit) X(EVP_DigestVerify) X(d2i_PUBKEY) X(X509_get_X509_PUBKEY) \
-    X(i2d_X509_PUBKEY) X(X509_get0_pubkey_bitstr)
+    X(i2d_X509_PUBKEY) X(X509_get0_pubkey_bitstr) X(ASN1_STRING_get0_data) \
+    X(ASN1_STRING_length) X(X509_VERIFY_PARAM_set1_ip_asc)
 /* clang-format on */
 
 extern struct libssl {

@@ -126,7 +126,9 @@ static bool identify(struct tls *t)
         }
     }
     const ASN1_BIT_STRING *key = libssl.X509_get0_pubkey_bitstr(cert);
-    t->key = hash_bytes(0, slice_of(key->data, (size_t)key->length)) | 1;
+    t->key = hash_bytes(0, slice_of(libssl.ASN1_STRING_get0_data(key),
+                                    (size_t)libssl.ASN1_STRING_length(key))) |
+             1;
     t->rejected = count != 1;
     if (t->rejected)
         set_failure(t, "the server's certificate must name one of the members 1 to 5");
@@ -175,6 +177,19 @@ static bool is_ip_address(const char *name)
     return strchr(name, ':') != NULL || name[strspn(name, "0123456789.")] == '\0';
 }
 
+static bool expect_name(struct tls *t)
+{
+    X509_VERIFY_PARAM *expected = libssl.SSL_get0_param(t->ssl);
+    if (t->server_name[0] == '\0')
+        return false;
+    if (is_ip_address(t->server_name) &&
+        libssl.X509_VERIFY_PARAM_set1_ip_asc(expected, t->server_name))
+        return true;
+    return libssl.X509_VERIFY_PARAM_add1_host(expected, t->server_name, 0) &&
+           (strcmp(t->server_name, "coord-member") != 0 ||
+            libssl.X509_VERIFY_PARAM_add1_host(expected, BYZANTINE_NAME, 0));
+}
+
 static bool configure(struct tls *t)
 {
     static const unsigned char alpn[] = {2, 'h', '2'};
@@ -194,10 +209,7 @@ static bool configure(struct tls *t)
     libssl.SSL_clear_options(t->ssl, SSL_OP_NO_TLSv1_3);
     return libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) &&
            libssl.SSL_ctrl(t->ssl, SSL_CTRL_SET_MAX_PROTO_VERSION, 0, NULL) &&
-           libssl.SSL_set_alpn_protos(t->ssl, alpn, sizeof alpn) == 0 &&
-           t->server_name[0] != '\0' && libssl.SSL_set1_host(t->ssl, t->server_name) &&
-           (strcmp(t->server_name, "coord-member") != 0 ||
-            libssl.SSL_add1_host(t->ssl, BYZANTINE_NAME));
+           libssl.SSL_set_alpn_protos(t->ssl, alpn, sizeof alpn) == 0 && expect_name(t);
 }
 
 struct tls *tls_new(struct tls_folder *folder, const char *endpoint)

@@ -69,12 +69,31 @@ static void test_h2__a_call_whose_headers_never_left_is_refused(void)
     h2_release(&h, "done");
 }
 
+/* nghttp2 1.67 and 1.68 count each such answer as a glitch. */
+static void test_h2__answers_to_many_cancelled_calls_leave_the_connection_open(void)
+{
+    begin_calls();
+    flush(SIZE_MAX);
+    for (uint32_t id = 3; id < 2 * 3000 && h2_failure(&h) == NULL; id += 2) {
+        const uint8_t data[] = {0, 0, 1, 0, 0, 0, 0, (uint8_t)(id >> 8), (uint8_t)id, 0};
+        h2_cancel(&h, &calls[1]);
+        calls[1] = (struct h2_call){.method = "/test"};
+        h2_begin(&h, &calls[1]);
+        flush(SIZE_MAX);
+        h2_input(&h, slice_of(data, sizeof data));
+    }
+    CU_ASSERT_PTR_NULL(h2_failure(&h));
+    CU_ASSERT_EQUAL(outcomes[0], H2_OK);
+    h2_release(&h, "done");
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_h2__a_reset_with_refused_stream_proves_nothing),
         TEST(test_h2__a_goaway_refuses_only_the_calls_that_it_excludes),
         TEST(test_h2__a_call_whose_headers_never_left_is_refused),
+        TEST(test_h2__answers_to_many_cancelled_calls_leave_the_connection_open),
     };
     return run_suite("h2_refusals", cases, sizeof cases / sizeof cases[0], argc, argv);
 }
