@@ -22,7 +22,7 @@ FILES = {"nsswitch.conf": "hosts: dns\n", "resolv.conf": "nameserver 127.0.0.1\n
 
 
 class NameServer(contextlib.ExitStack):
-    """Gives `address` for every name, and is silent while that is None."""
+    """Gives the words of `address` for every name, and is silent while that is None."""
 
     def __init__(self):
         super().__init__()
@@ -39,9 +39,10 @@ class NameServer(contextlib.ExitStack):
                 self.unanswered += 1
                 continue
             wants_ipv4 = question[-3] == 1
-            header = query[:2] + bytes([0x81, 0x80, 0, 1, 0, wants_ipv4, 0, 0, 0, 0])
-            record = bytes.fromhex("c00c 0001 0001 00000000 0004") + socket.inet_aton(address)
-            self.socket.sendto(header + question + record * wants_ipv4, asker)
+            found = address.split() * wants_ipv4
+            header = query[:2] + bytes([0x81, 0x80, 0, 1, 0, len(found), 0, 0, 0, 0])
+            records = (bytes.fromhex("c00c 0001 0001 00000000 0004") + socket.inet_aton(each) for each in found)
+            self.socket.sendto(header + question + b"".join(records), asker)
 
 
 class Stranger(http.server.BaseHTTPRequestHandler):
@@ -91,9 +92,9 @@ class Scenarios:
         gateway.line()
         return gateway
 
-    def start_driver(self, port):
+    def start_driver(self, port, name=NAME):
         settings = {"COORD_GATEWAY_TOKEN_FILE": str(self.token), "JAVA_TOOL_OPTIONS": "-Dsun.net.inetaddr.ttl=0"}
-        self.driver = self.enterContext(clients.Driver(self.language.command, f"{NAME}:{port}", **settings))
+        self.driver = self.enterContext(clients.Driver(self.language.command, f"{name}:{port}", **settings))
 
     def hold(self, **terms):
         call = self.driver.call("lock", self.path, **terms)
@@ -131,6 +132,17 @@ class Scenarios:
 
     def test_a_new_watch_costs_no_lock_while_the_name_server_is_silent(self):
         self.holds_without_a_name_server_beside("get", watch=True)
+
+    def test_a_name_may_have_an_underscore(self):
+        self.start_gateway(OLD)
+        self.start_driver(self.port, "app_gateway_1.test")
+        self.hold().order("return").result()
+
+    def test_each_address_of_a_name_is_tried(self):
+        self.names.address = f"{OLD} 127.0.0.3 {NEW}"
+        self.start_gateway(NEW)
+        self.start_driver(self.port)
+        self.hold().order("return").result()
 
     def move(self, gateway):
         gateway.signal(signal.SIGTERM)

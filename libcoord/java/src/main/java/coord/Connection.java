@@ -10,6 +10,8 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.function.BiConsumer;
 
 /** One HTTP connection, with at most one request. Only the {@link Loop} uses it. */
@@ -24,6 +26,11 @@ final class Connection {
   private SelectionKey key;
   private Wire wire; // null until it is connected
   private Loop.Timer timer;
+
+  // Of the attempt to connect.
+  private final Deque<InetSocketAddress> untried = new ArrayDeque<>();
+  private InetSocketAddress address;
+  private long connectDeadline;
 
   // Of the request, if there is one.
   private BiConsumer<Gateway.Response, IOException> done;
@@ -46,10 +53,9 @@ final class Connection {
         awaitAnswer();
         write();
       } else {
-        setTimer(Math.min(CONNECT_TIMEOUT, timeout.toNanos()), () ->
-          fail(new HttpConnectTimeoutException("connect timed out"))
-        );
-        connect(pool.address());
+        connectDeadline = System.nanoTime() + Math.min(CONNECT_TIMEOUT, timeout.toNanos());
+        untried.addAll(pool.addresses());
+        connectNext();
       }
     } catch (IOException | RuntimeException e) {
       fail(e);
@@ -59,6 +65,7 @@ final class Connection {
   /** Ends the request with a failure, if it is still under way. */
   void cancel(BiConsumer<Gateway.Response, IOException> request) {
     if (done == request) {
+      untried.clear();
       fail(new IOException("cancelled"));
     }
   }
@@ -78,7 +85,9 @@ final class Connection {
 
   void close() {
     pool.remove(this);
-    timer.cancel();
+    if (timer != null) {
+      timer.cancel();
+    }
     try {
       if (channel != null) {
         channel.close();
@@ -88,7 +97,12 @@ final class Connection {
     }
   }
 
-  private void connect(InetSocketAddress address) throws IOException {
+  /** Each address gets an equal share of the time that is left. */
+  private void connectNext() throws IOException {
+    setTimer((connectDeadline - System.nanoTime()) / untried.size(), () ->
+      fail(new HttpConnectTimeoutException("connect timed out"))
+    );
+    address = untried.remove();
     channel = SocketChannel.open();
     channel.configureBlocking(false);
     channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
@@ -107,6 +121,8 @@ final class Connection {
     Gateway.Response response = null;
     try {
       if (wire == null && channel.finishConnect()) {
+        untried.clear();
+        pool.prefer(address);
         wire = pool.wire(channel);
         awaitAnswer();
       }
@@ -155,6 +171,15 @@ final class Connection {
 
   /** The type of the failure tells whether the request may have been sent. */
   private void fail(Exception cause) {
+    if (!untried.isEmpty()) {
+      close();
+      try {
+        connectNext();
+      } catch (IOException | RuntimeException e) {
+        fail(e);
+      }
+      return;
+    }
     IOException failure = cause instanceof IOException io ? io : new IOException(cause);
     if (
       wire == null && !(cause instanceof ConnectException || cause instanceof HttpTimeoutException)

@@ -76,7 +76,7 @@ final class Gateway {
     String wrong = "the gateway's address \"" + address + "\" is not an HTTP URL or HOST:PORT";
     try {
       URI uri = new URI(base);
-      if (uri.getHost() == null || uri.getPort() > 65535 || !base.matches("https?://[^?#@]*")) {
+      if (!Pool.isAuthority(uri.getRawAuthority()) || !base.matches("https?://[^?#@]*")) {
         throw invalid(wrong);
       }
       return URI.create(uri.toASCIIString());
