@@ -67,6 +67,7 @@ export interface Grant {
   safeFor(): number;
 }
 
+/** Promises that it returns in an array, a Set or a Map count as part of the work. */
 export type Work<T> = (grant: Grant) => T | PromiseLike<T>;
 
 /** The grant of a scheduled job. */
@@ -124,7 +125,7 @@ export interface PutOptions extends DeleteOptions {
 }
 
 /**
- * A client of one gateway. One is enough for a program.
+ * A client of one gateway. One is enough for a program. An unknown option fails with `INVALID`.
  *
  * A call rejects at once if the client has never reached its gateway. After that, a call with a
  * `timeout` waits through a restart of the gateway. If the gateway runs with `--state-dir`, holders

@@ -7,6 +7,7 @@ const { KeptLocks } = require("./kept.cjs");
 const { Line } = require("./line.cjs");
 const { CHILDREN, LEADER, NODE, read, watch, write } = require("./nodes.cjs");
 const { Job } = require("./once.cjs");
+const { checkOptions } = require("./options.cjs");
 const renewer = require("./renewer.cjs");
 const { Retrier, wait } = require("./retry.cjs");
 const { Standing } = require("./standing.cjs");
@@ -31,7 +32,7 @@ function splitArguments(options, work) {
   if (typeof options === "function" && work === undefined) return [{}, options];
   if (typeof options === "function" || typeof work !== "function")
     throw new TypeError("the last argument must be the function that does the work");
-  return [options ?? {}, work];
+  return [checkOptions("lock", options ?? {}), work];
 }
 
 /**
@@ -53,7 +54,7 @@ class Cell {
   /** @param {api.CellOptions} [options] */
   constructor(options = {}) {
     if (typeof options !== "object") throw new TypeError("give the address as { address }");
-    const { onRetry } = options;
+    const { onRetry } = checkOptions("cell", options);
     this.#gateway = new Gateway(findEndpoint(options));
     // In a task of its own, so that an exception cannot interrupt a renewal or a release.
     this.#report = (/** @type {CoordError} */ error) =>
@@ -134,8 +135,8 @@ class Cell {
    * @param {number} duration
    * @param {api.KeepOptions} [options]
    */
-  keep(path, duration, options = {}) {
-    return this.#kept.take(path, duration, options);
+  async keep(path, duration, options = {}) {
+    return this.#kept.take(path, duration, checkOptions("keep", options));
   }
 
   /**
@@ -143,7 +144,8 @@ class Cell {
    * @param {number} duration
    * @param {api.Abortable} [options]
    */
-  renew(sequencer, duration, { signal } = {}) {
+  async renew(sequencer, duration, options = {}) {
+    const { signal } = checkOptions("abortable", options);
     return this.#kept.update("POST", sequencer, `&keep_ms=${encodeURIComponent(duration)}`, signal);
   }
 
@@ -151,7 +153,8 @@ class Cell {
    * @param {string} sequencer
    * @param {api.Abortable} [options]
    */
-  unlock(sequencer, { signal } = {}) {
+  async unlock(sequencer, options = {}) {
+    const { signal } = checkOptions("abortable", options);
     return this.#kept.update("DELETE", sequencer, "", signal);
   }
 
@@ -159,24 +162,24 @@ class Cell {
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  async leader(path, { signal } = {}) {
-    return this.#read(LEADER, path, signal);
+  async leader(path, options = {}) {
+    return this.#read(LEADER, path, options);
   }
 
   /**
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  async get(path, { signal } = {}) {
-    return this.#read(NODE, path, signal);
+  async get(path, options = {}) {
+    return this.#read(NODE, path, options);
   }
 
   /**
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  async children(path, { signal } = {}) {
-    return this.#read(CHILDREN, path, signal);
+  async children(path, options = {}) {
+    return this.#read(CHILDREN, path, options);
   }
 
   /**
@@ -184,8 +187,8 @@ class Cell {
    * @param {string | Uint8Array} content
    * @param {api.PutOptions} [options]
    */
-  put(path, content, options = {}) {
-    return this.#write(path, { method: "PUT", body: content }, options);
+  async put(path, content, options = {}) {
+    return this.#write(path, { method: "PUT", body: content }, checkOptions("put", options));
   }
 
   /**
@@ -193,31 +196,31 @@ class Cell {
    * @param {api.DeleteOptions} [options]
    */
   async delete(path, options = {}) {
-    await this.#write(path, { method: "DELETE" }, options);
+    await this.#write(path, { method: "DELETE" }, checkOptions("delete", options));
   }
 
   /**
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  watch(path, { signal } = {}) {
-    return this.#watch(NODE, path, signal);
+  watch(path, options = {}) {
+    return this.#watch(NODE, path, options);
   }
 
   /**
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  watchChildren(path, { signal } = {}) {
-    return this.#watch(CHILDREN, path, signal);
+  watchChildren(path, options = {}) {
+    return this.#watch(CHILDREN, path, options);
   }
 
   /**
    * @param {string} path
    * @param {api.Abortable} [options]
    */
-  watchLeader(path, { signal } = {}) {
-    return this.#watch(LEADER, path, signal);
+  watchLeader(path, options = {}) {
+    return this.#watch(LEADER, path, options);
   }
 
   /** @param {Terms} [terms] of a lock */
@@ -229,9 +232,10 @@ class Cell {
    * @template T
    * @param {View<T>} view
    * @param {string} path
-   * @param {AbortSignal} [signal]
+   * @param {api.Abortable} options
    */
-  async #read(view, path, signal) {
+  async #read(view, path, options) {
+    const { signal } = checkOptions("abortable", options);
     const request = () => read(this.#gateway, view, path, signal);
     return (await this.#retrier().outlastRestart(request, signal)).value;
   }
@@ -250,11 +254,11 @@ class Cell {
    * @template T
    * @param {View<T>} view
    * @param {string} path
-   * @param {AbortSignal} [signal]
+   * @param {api.Abortable} options
    * @returns {AsyncGenerator<T, void>}
    */
-  async *#watch(view, path, signal) {
-    const call = new Standing(signal);
+  async *#watch(view, path, options) {
+    const call = new Standing(checkOptions("abortable", options).signal);
     const closings = this.#closings;
     this.#standing.set(call, undefined);
     try {

@@ -7,6 +7,7 @@ const { ask, renew, targetOf } = require("./renewal.cjs");
 const renewer = require("./renewer.cjs");
 const { Backoff, pauseLimit, wait } = require("./retry.cjs");
 const { Stop } = require("./stop.cjs");
+const { finish } = require("./work.cjs");
 
 /**
  * @import { LockOptions, Work } from "../index.cjs"
@@ -166,7 +167,7 @@ class Claim {
           return stop.signal;
         },
       };
-      outcome = { value: await work(grant) };
+      outcome = { value: await finish(work(grant)) };
     } catch (cause) {
       outcome = { cause };
     }

@@ -5,6 +5,7 @@ const { isDate, isGeneratorObject } = require("node:util").types;
 const { CoordError, LostError, asFailure, isTemporary } = require("./errors.cjs");
 const { parse } = require("./gateway.cjs");
 const { Backoff, wait } = require("./retry.cjs");
+const { finish } = require("./work.cjs");
 
 /**
  * @import { Grant, LockOptions, OnceWork } from "../index.cjs"
@@ -67,7 +68,7 @@ class Job {
     if (tick !== 0) {
       grant.signal.throwIfAborted();
       this.hasWorked = true;
-      const result = await work(Object.assign(grant, { tick: new Date(tick) }));
+      const result = await finish(work(Object.assign(grant, { tick: new Date(tick) })));
       if (isGeneratorObject(result)) throw new TypeError("work: must not be a generator");
       grant.signal.throwIfAborted(); // the work may have stopped half way
       await this.#step(grant, "record", `tick_ms=${tick}`, 204);

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
+import { Cell } from "../index.js";
 import { TestCell } from "../testing.js";
 
 const PATIENCE_MS = 30_000; // it only ends a test that hangs
@@ -112,4 +114,52 @@ testWithCell("a watch follows a node from creation to deletion", async (cell, _,
   await cell.delete("/node");
   assert.equal((await watch.next()).value, null);
   await watch.return();
+});
+
+testWithCell("promises that the work returns end before the release", async (cell) => {
+  const year = 365 * 86_400_000;
+  const calls = [
+    (work) => cell.withLock("/parts", work),
+    (work) => cell.lead("/parts", "", work),
+    (work) => cell.once("/parts", year, work),
+  ];
+  for (const call of calls) {
+    let wasHeld = false;
+    const fail = async () => {
+      await setImmediate();
+      throw new Error("the mail server is down");
+    };
+    const write = async (grant) => {
+      await cell.get("/parts");
+      await cell.put("/sent", "", { ifHeld: grant });
+      wasHeld = !grant.signal.aborted;
+    };
+    await assert.rejects(
+      call((grant) => [1, fail(), new Set([write(grant)])]),
+      /mail server/,
+    );
+    assert.ok(wasHeld);
+  }
+  assert.equal(await cell.once("/parts", year, () => [Promise.resolve()]), true);
+  assert.equal(await cell.once("/parts", year, assert.fail), false);
+});
+
+test("an unknown option is refused before anything is sent", async () => {
+  const wrong = { ifSequencer: "s" };
+  const refusal = { code: "INVALID", message: /^ifSequencer: / };
+  assert.throws(() => new Cell(wrong), refusal);
+  const cell = new Cell({ address: "unix:/nonexistent/gateway" });
+  const calls = [
+    cell.withLock("/a", wrong, assert.fail),
+    cell.once("/a", 1000, wrong, assert.fail),
+    cell.lead("/a", "", wrong, assert.fail),
+    cell.keep("/a", 1000, wrong),
+    cell.renew("s", 1000, wrong),
+    cell.put("/a", "", wrong),
+    ...["unlock", "leader", "get", "children", "delete"].map((name) => cell[name]("/a", wrong)),
+    ...["watch", "watchChildren", "watchLeader"].map((name) => cell[name]("/a", wrong).next()),
+  ];
+  await Promise.all(calls.map((call) => assert.rejects(call, refusal)));
+  await assert.rejects(cell.put("/a", "", "s"), { code: "INVALID" });
+  await assert.rejects(cell.delete("/a", { ifAbsent: true }), { code: "INVALID" });
 });

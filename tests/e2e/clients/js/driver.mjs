@@ -139,7 +139,6 @@ class Call {
     const { signal } = this.stop;
     const conditions = {
       ifGeneration: if_generation,
-      ifAbsent: if_absent,
       ifHeld: calls.get(if_held)?.grant,
     };
     cell ??= new Cell(process.env.REPORT_RETRIES ? { onRetry } : {});
@@ -153,7 +152,7 @@ class Call {
       await sleep(4 * STEP_TIME);
     }
     if (op in SHOW) return SHOW[op](await cell[op](path, { signal }));
-    if (op === "put") return cell.put(path, content, conditions);
+    if (op === "put") return cell.put(path, content, { ...conditions, ifAbsent: if_absent });
     if (op === "delete") return cell.delete(path, conditions);
     const { keep_ms, sequencer, note, wait_ms, try: tries } = this.order;
     if (op === "keep")
