@@ -24,6 +24,27 @@ class Page(manual.Page):
             cell.until(lambda: self.cell.ctl("get", "/services/api/one").returncode == 0, 10, "it is registered")
             self.assertIn('"held":false', self.follow("Service discovery"))
 
+    def test_the_lines_for_a_lock_succeed_only_while_it_is_safe(self):
+        class Answers(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                self.send_response(200 if state == "held" else 202)
+                self.end_headers()
+                self.wfile.write(f'{{"id":"a","state":"{state}","safe_ms":{safe_ms}}}\n'.encode())
+
+            def log_message(self, *_):
+                pass
+
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Answers))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        top = self.enterContext(tempfile.TemporaryDirectory())
+        _, take, renew, _ = manual.steps_by_heading(self.PAGE)["Other languages"]
+        for state, safe_ms, code in ("held", 50000, 0), ("held", 9999, 1), ("waiting", 0, 1), ("jeopardy", 0, 1):
+            for step in take, renew:
+                command = step.command.replace(":7470", f":{server.server_port}")
+                self.assertEqual(cell.run(["sh", "-c", command], cwd=top).returncode, code, (state, command))
+
 
 @cell.full_only
 class Tools(unittest.TestCase):
