@@ -4,6 +4,7 @@
 
 #include <semaphore.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -14,11 +15,14 @@
 #include "libcoord/src/ops/ops.h"
 #include "libcoord/src/witness/witness.h"
 
+/* A bounded mailbox with so many letters takes no more than so many bytes. */
+enum { LETTERS_ASSURED = 1024, LETTERS_BYTES_MAX = 64 << 20 };
+
 struct mailbox {
     struct avl_node by_name;
     void *name, *items;
     struct letter *first, *last; /* owned */
-    size_t letters_count, letters_max;
+    size_t letters_count, letters_max, letters_bytes;
     bool sealed;
     struct list alarms;     /* empty while it is ready */
     int fd;                 /* or -1 */
@@ -164,10 +168,24 @@ void *mailbox_items(void *box)
 
 /* ---- letters ---- */
 
+static size_t bytes_of(const struct letter *letter)
+{
+    const char *path = letter->event.path;
+    return sizeof *letter + (path != NULL ? strlen(path) : 0) + letter->event.value_length +
+           letter->leader.length;
+}
+
+static bool is_full(const struct mailbox *m)
+{
+    return m->letters_max != 0 &&
+           (m->letters_count == m->letters_max ||
+            (m->letters_count >= LETTERS_ASSURED && m->letters_bytes >= LETTERS_BYTES_MAX));
+}
+
 void mailbox_post(void *box, struct letter *letter)
 {
     struct mailbox *m = enter(box);
-    if (m != NULL && m->letters_max != 0 && m->letters_count == m->letters_max)
+    if (m != NULL && is_full(m))
         m->sealed = true;
     if (m == NULL || m->sealed) {
         leave();
@@ -176,6 +194,7 @@ void mailbox_post(void *box, struct letter *letter)
     }
     *(m->first == NULL ? &m->first : &m->last->next) = letter;
     m->last = letter;
+    m->letters_bytes += bytes_of(letter);
     if (letter->state > COORD_SESSION_SAFE)
         m->lapses_count++;
     if (m->letters_count++ == 0 && m->fd >= 0)
@@ -197,6 +216,7 @@ struct letter *mailbox_take(void *box)
     struct letter *letter = m == NULL ? NULL : m->first;
     if (letter != NULL) {
         m->first = letter->next;
+        m->letters_bytes -= bytes_of(letter);
         if (--m->letters_count == 0 && m->fd >= 0)
             (void)eventfd_read(m->fd, &(eventfd_t){0});
     }

@@ -34,8 +34,8 @@ void post_start(void *box, coord_session *session);
 void post_state(void *box, coord_session *session, coord_session_state state);
 void post_loss(void *box, coord_session *session, const coord_loss *loss);
 
-/* A letter beyond `letters_max` is dropped, and seals the mailbox. With 0, the senders are bounded.
- * `items` is another mailbox, or NULL. */
+/* A letter beyond `letters_max` or LETTERS_BYTES_MAX is dropped, and seals the mailbox. With 0, the
+ * senders are bounded. `items` is another mailbox, or NULL. */
 void *mailbox_open(size_t letters_max, void *items);
 /* Later letters are dropped. */
 void mailbox_seal(void *box);

@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-QUEUED_MAX = 1024  # later items are dropped, and the feed starts over when the queue is empty
+# Later items are dropped, and the feed starts over when the queue is empty. mailbox.c also bounds their bytes.
+QUEUED_MAX = 65_536
 
 
 class Ended(Exception):

@@ -117,8 +117,10 @@ class Bell(Mailbox):
             lib.mailbox_alarm_cancel(mailbox.name, tag)
 
     def answer(self) -> None:
-        """A letter is taken last, so that an interrupt repeats its callback and does not lose it."""
-        while letter := lib.mailbox_peek(self.name):
+        """A letter is taken last, so that an interrupt repeats its callback and does not lose it.
+        Callbacks that are added meanwhile wait for the next call, so that a busy one starves no timer."""
+        later = next(_tags)
+        while (letter := lib.mailbox_peek(self.name)) and letter.number < later:
             if (callback := self.callbacks.get(tag := letter.number)) is not None:
                 callback()
             self.callbacks.pop(tag, None)

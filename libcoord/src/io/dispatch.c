@@ -18,6 +18,8 @@
 
 static void item_free(struct dispatch_item *i)
 {
+    if (i->spare_bytes > 0)
+        atomic_fetch_sub(&i->watch->session->client->dispatch.spare_bytes, i->spare_bytes);
     session_unref(i->session);
     watch_unref(i->watch);
     free(i->path);

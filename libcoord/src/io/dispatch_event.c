@@ -1,8 +1,9 @@
 /* dispatch_event.c - queues the events of watches for their callbacks, and bounds that queue.
  *
- * At most WATCH_EVENTS_QUEUED_MAX events of each watch are queued. At that bound, a new event
- * from the server replaces an older one that it makes obsolete. If there is no such event, or the
- * watch wants every change, all its queued events become one RESYNC. */
+ * Each watch may queue WATCH_EVENTS_QUEUED_MAX events. One message can bring many more before any
+ * callback runs, so the watches of a client share WATCH_SPARE_BYTES_MAX for further ones. When
+ * that is used up, a new event replaces an older one that it makes obsolete. If there is no such
+ * event, or the watch wants every change, all its queued events become one RESYNC. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -120,6 +121,17 @@ static struct dispatch_item *item_of_event(struct coord_watch *w, const Coord__V
     return i;
 }
 
+/* Returns false if the item does not fit into the spare room. The caller holds d->mutex. */
+static bool take_spare_room(struct dispatch *d, struct dispatch_item *i)
+{
+    size_t bytes = sizeof *i + strlen(i->path) + i->event.value_length;
+    if (atomic_load(&d->spare_bytes) + bytes > WATCH_SPARE_BYTES_MAX)
+        return false;
+    i->spare_bytes = bytes;
+    atomic_fetch_add(&d->spare_bytes, bytes);
+    return true;
+}
+
 /* Makes room in the queue for `last`. Returns false if a queued event covers it instead. The caller
  * holds d->mutex. */
 static bool make_room(struct dispatch *d, struct dispatch_item *last, struct list *dropped)
@@ -129,14 +141,20 @@ static bool make_room(struct dispatch *d, struct dispatch_item *last, struct lis
         return true;
     if ((int)last->event.kind == DISPATCH_EVENT_BEGIN)
         return false;
+    if (take_spare_room(d, last))
+        return true;
     struct dispatch_item *old = w->in_full ? NULL : outdated_by(d, last);
-    if (old == NULL) {
-        become_resync(d, w, last->event.revision, dropped);
-        return false;
+    if (old != NULL) {
+        size_t freed_bytes = old->spare_bytes;
+        old->spare_bytes = 0;
+        atomic_fetch_sub(&d->spare_bytes, freed_bytes);
+        list_append(dropped, &old->link);
+        w->queued_count--;
+        if (freed_bytes == 0 || take_spare_room(d, last))
+            return true;
     }
-    list_append(dropped, &old->link);
-    w->queued_count--;
-    return true;
+    become_resync(d, w, last->event.revision, dropped);
+    return false;
 }
 
 static void enqueue(struct dispatch *d, struct coord_watch *w, struct dispatch_item *i)

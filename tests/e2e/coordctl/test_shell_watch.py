@@ -171,11 +171,13 @@ class ShellWatch(unittest.TestCase):
         names = [f"n{i}" for i in range(120)]
         gate = os.path.join(self.cell.top, "gate")
         self.cell.ok("mkdir", "/slow")
-        running = self.begin("-r", "/slow", "--exec", "echo $COORD_EVENT_KIND $COORD_EVENT_REVISION "
+        running = self.begin("-r", "/slow", "--value", "--exec", "echo $COORD_EVENT_KIND $COORD_EVENT_REVISION "
                              f"$COORD_EVENT_PATH; while ! [ -e {gate} ]; do sleep 0.02; done")
         self.assertTrue(running.line(0).startswith("present "))
-        for i in range(16):  # more than wait in coordctl and the library together
+        for i in range(16):  # more than wait in coordctl and the library without spare room
             self.write_all("/slow", names, i)
+        for i in range(140):  # more than that room holds
+            self.cell.ok("put", f"/slow/large{i}", "-", input="x" * 250_000)
         with open(gate, "w", encoding="ascii"):
             pass
         cell.until(lambda: "\nresync " in running.said(), 60, "resync")

@@ -53,6 +53,14 @@ static bool has_seen(void *context)
     return atomic_load(&w->reader->seen) >= w->revision;
 }
 
+/* As if other watches of the client had used up the spare room. */
+static coord_client *open_crowded_client(void)
+{
+    coord_client *client = open_client(&cell);
+    atomic_store(&client->dispatch.spare_bytes, WATCH_SPARE_BYTES_MAX);
+    return client;
+}
+
 static uint64_t change(coord_session *s, int count)
 {
     coord_txn *txn = NULL;
@@ -70,14 +78,12 @@ static uint64_t change(coord_session *s, int count)
 /* One RESYNC for all that was left waiting, and what came after it. */
 static void test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew(void)
 {
-    coord_client *one = NULL, *two = NULL;
+    coord_client *one = open_client(&cell), *two = open_crowded_client();
     coord_session *s1 = NULL, *s2 = NULL;
     coord_node *node = NULL;
     coord_watch *watch = NULL;
     static struct slow_reader reader;
     coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
-    CU_ASSERT_EQUAL_FATAL(coord_client_open(cell.endpoints, NULL, &one), COORD_OK);
-    CU_ASSERT_EQUAL_FATAL(coord_client_open(cell.endpoints, NULL, &two), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_session_open(one, NULL, &s1), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_session_open(two, NULL, &s2), COORD_OK);
     CU_ASSERT_EQUAL_FATAL(coord_open(s1, "/slow", COORD_CREATE, DEADLINE_MS, &node), COORD_OK);
@@ -114,6 +120,31 @@ static void test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew(voi
     coord_client_close(two);
 }
 
+static void test_watch_slow__a_long_replay_arrives_whole_and_returns_its_room(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/slow");
+    coord_watch *watch = NULL;
+    static struct slow_reader reader = {.go = true};
+    struct wanted wanted = {&reader, 0};
+    coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
+    o.from_revision = change(s, 1);
+    for (int i = 0; i < 2 * CHANGES / PARTS; i++)
+        change(s, PARTS);
+    CU_ASSERT_EQUAL_FATAL(
+        coord_watch_open_with(s, "/slow", &o, read_slowly, &reader, DEADLINE_MS, NULL, &watch),
+        COORD_OK);
+    wanted.revision = change(s, 1);
+    CU_ASSERT(eventually(has_seen, &wanted, DEADLINE_MS));
+    CU_ASSERT_EQUAL(reader.events, 2 * CHANGES + 1);
+    CU_ASSERT_EQUAL(reader.resyncs, 0);
+    coord_watch_close(watch);
+    CU_ASSERT_EQUAL(client->dispatch.spare_bytes, 0);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
 struct lock_reader {
     struct slow_reader reader;
     atomic_bool held;
@@ -129,7 +160,7 @@ static void follow_lock(void *context, const coord_event *event)
 
 static void test_watch_slow__a_deletion_that_ended_a_lock_is_not_skipped(void)
 {
-    coord_client *one = open_client(&cell), *two = open_client(&cell);
+    coord_client *one = open_client(&cell), *two = open_crowded_client();
     coord_session *s1 = open_session(one), *s2 = open_session(two);
     coord_node *node = open_node(s1, "/slow");
     coord_watch *watch = NULL;
@@ -197,7 +228,7 @@ static void make_children(coord_session *s, int from, int to)
  * application hears that it missed something. */
 static void test_watch_slow__of_many_children_the_last_state_of_none_is_missed(void)
 {
-    coord_client *one = open_client(&cell), *two = open_client(&cell);
+    coord_client *one = open_client(&cell), *two = open_crowded_client();
     coord_session *s1 = open_session(one), *s2 = open_session(two);
     coord_node *parent = open_node(s1, "/many");
     coord_watch *watch = NULL;
@@ -279,7 +310,7 @@ static bool is_set(void *flag)
 /* Observers rely on this order to report that they missed leaders. */
 static void test_watch_slow__a_resync_precedes_answers_that_show_the_dropped_events(void)
 {
-    coord_client *client = open_client(&cell);
+    coord_client *client = open_crowded_client();
     coord_session *s = open_session(client);
     coord_node *node = open_node(s, "/slow");
     coord_watch *watch = NULL;
@@ -376,7 +407,7 @@ static void block_until_set(void *flag, const coord_result *result)
 
 static void test_watch_slow__the_start_of_an_observer_drops_no_queued_event(void)
 {
-    coord_client *client = open_client(&cell);
+    coord_client *client = open_crowded_client();
     coord_session *s = open_session(client);
     coord_node *node = open_node(s, "/slow");
     coord_observer *observer = NULL;
@@ -405,6 +436,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_watch_slow__one_that_is_to_be_told_all_is_told_to_read_anew),
+        TEST(test_watch_slow__a_long_replay_arrives_whole_and_returns_its_room),
         TEST(test_watch_slow__a_deletion_that_ended_a_lock_is_not_skipped),
         TEST(test_watch_slow__of_many_children_the_last_state_of_none_is_missed),
         TEST(test_watch_slow__a_callback_that_waits_for_the_caller_costs_a_moment_once),

@@ -3,6 +3,7 @@
 #include "tools/coordctl/commands/watch/event_queue.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "tools/common/memory.h"
@@ -32,22 +33,41 @@ static struct record record_of(const coord_event *e)
 
 static struct record *slot_at(const struct event_queue *q, size_t index)
 {
-    return &q->records[(q->first + index) % EVENT_QUEUE_COUNT_MAX];
+    return &q->records[(q->first + index) % q->capacity];
+}
+
+static size_t bytes_of(const struct record *r)
+{
+    return sizeof *r + strlen(r->path) + r->value_length;
+}
+
+static void append(struct event_queue *q, const coord_event *event)
+{
+    if (q->count == q->capacity) {
+        q->records = memory_resize(q->records, 2 * q->capacity, sizeof *q->records);
+        memcpy(q->records + q->capacity, q->records, q->first * sizeof *q->records);
+        q->capacity *= 2;
+    }
+    struct record *r = slot_at(q, q->count++);
+    *r = record_of(event);
+    q->bytes += bytes_of(r);
 }
 
 static void drop_all(struct event_queue *q)
 {
     while (q->count > 0)
         record_release(slot_at(q, --q->count));
+    q->bytes = 0;
 }
 
 void event_queue_init(struct event_queue *q, const char *path, int64_t open_deadline_ms)
 {
-    *q = (struct event_queue){.records =
-                                  memory_resize(NULL, EVENT_QUEUE_COUNT_MAX, sizeof(struct record)),
-                              .path = path,
-                              .open_deadline_ms = open_deadline_ms,
-                              .may_wait = true};
+    *q = (struct event_queue){
+        .records = memory_resize(NULL, EVENT_QUEUE_WAIT_COUNT, sizeof(struct record)),
+        .capacity = EVENT_QUEUE_WAIT_COUNT,
+        .path = path,
+        .open_deadline_ms = open_deadline_ms,
+        .may_wait = true};
     pthread_mutex_init(&q->mutex, NULL);
     pthread_cond_init(&q->has_room, NULL);
 }
@@ -100,14 +120,15 @@ static bool wait_for_room(struct event_queue *q)
 static void become_resync(struct event_queue *q, uint64_t revision)
 {
     drop_all(q);
-    *slot_at(q, q->count++) = record_of(
-        &(coord_event){.kind = COORD_EVENT_RESYNC, .path = q->path, .revision = revision});
+    append(q, &(coord_event){.kind = COORD_EVENT_RESYNC, .path = q->path, .revision = revision});
     q->resynced = revision;
 }
 
 static bool is_full(const struct event_queue *q)
 {
-    return q->count >= (q->may_wait ? EVENT_QUEUE_WAIT_COUNT : EVENT_QUEUE_COUNT_MAX);
+    if (q->may_wait)
+        return q->count >= EVENT_QUEUE_WAIT_COUNT;
+    return q->count >= EVENT_QUEUE_ASSURED_COUNT && q->bytes >= EVENT_QUEUE_BYTES_MAX;
 }
 
 void event_queue_put(void *context, const coord_event *event)
@@ -119,7 +140,7 @@ void event_queue_put(void *context, const coord_event *event)
             become_resync(q, event->revision);
     bool repeats_resync = event->kind == COORD_EVENT_RESYNC && event->revision == q->resynced;
     if (!q->is_closed && (event->revision > q->resynced || repeats_resync))
-        *slot_at(q, q->count++) = record_of(event);
+        append(q, event);
     pthread_mutex_unlock(&q->mutex);
     signals_wake();
 }
@@ -130,8 +151,9 @@ bool event_queue_take(struct event_queue *q, struct record *ret)
     bool some = q->count > 0;
     if (some) {
         *ret = *slot_at(q, 0);
-        q->first = (q->first + 1) % EVENT_QUEUE_COUNT_MAX;
+        q->first = (q->first + 1) % q->capacity;
         q->count--;
+        q->bytes -= bytes_of(ret);
         pthread_cond_signal(&q->has_room);
     }
     pthread_mutex_unlock(&q->mutex);

@@ -1,16 +1,21 @@
 /* event_queue.h - passes the events of a watch from the library's thread to the main thread.
  *
  * With EVENT_QUEUE_WAIT_COUNT events queued, the callback waits: a slow reader of our output slows
- * nobody but us, and once the library has 1024 more waiting, they become one resync. A waiting
- * callback also delays answers and the news of a lost lock, so waiting can be turned off. Then
- * EVENT_QUEUE_COUNT_MAX events become one resync at once. */
+ * nobody but us, and once the library's queue is full too, its events become one resync. A waiting
+ * callback also delays answers and the news of a lost lock, so waiting can be turned off. Then the
+ * queue grows. Its events become one resync when they reach both EVENT_QUEUE_ASSURED_COUNT and
+ * EVENT_QUEUE_BYTES_MAX. */
 #ifndef COORDCTL_COMMANDS_WATCH_EVENT_QUEUE_H
 #define COORDCTL_COMMANDS_WATCH_EVENT_QUEUE_H
 
 #include <coord/coord.h>
 #include <pthread.h>
 
-enum { EVENT_QUEUE_WAIT_COUNT = 256, EVENT_QUEUE_COUNT_MAX = 2048 };
+enum {
+    EVENT_QUEUE_WAIT_COUNT = 256,
+    EVENT_QUEUE_ASSURED_COUNT = 2048,
+    EVENT_QUEUE_BYTES_MAX = 32 << 20
+};
 
 struct record {
     coord_event_kind kind; /* 0: the present state */
@@ -27,7 +32,8 @@ struct event_queue {
     pthread_mutex_t mutex;
     pthread_cond_t has_room;
     struct record *records; /* owned; a ring */
-    size_t first, count;
+    size_t first, count, capacity;
+    size_t bytes;     /* of the queued records */
     const char *path; /* of the watch; borrowed until event_queue_release */
     int64_t open_deadline_ms;
     bool may_wait;
