@@ -49,7 +49,6 @@ int main(int argc, char **argv)
     coord_client *client = NULL;
     coord_session *session = NULL;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = true; /* a revoked lock passes on only when CMD is dead */
     coord_once_options when = COORD_ONCE_OPTIONS_INIT;
     when.tick_ms = (int64_t)(uint32_t)strtoul(argv[1], NULL, 10) * 1000;
     struct job job = {.argv = argv + 2};

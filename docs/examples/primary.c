@@ -69,7 +69,6 @@ int main(int argc, char **argv)
     coord_client *client;
     coord_keeper *keeper;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = true; /* a revoked leadership passes on only after step_down */
     sigset_t ends;
     if (argc != 2) {
         fprintf(stderr, "usage: primary NAME\n");

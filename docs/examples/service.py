@@ -70,9 +70,9 @@ def serve(name: str, address: str) -> None:
         signal.signal(number, lambda *_: None)
 
     # With the witness, the leadership passes on as soon as this process dies.
-    # With lets_go_late, a leadership that is taken by force passes on when the work has stopped, or
-    # when the lease ends. So keep each step of the work short.
-    with concurrent.futures.ThreadPoolExecutor(1) as pool, coord.Cell(witness=True, lets_go_late=True) as cell:
+    # A leadership that is taken by force passes on when the work has stopped, or when the lease ends.
+    # So keep each step of the work short.
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, coord.Cell(witness=True) as cell:
         cell.follow_node(CONFIG, show_config)
         cell.follow_node(MEMBERS, show_members)
         cell.follow_leader(LEADER, show_leader)

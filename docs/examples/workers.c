@@ -93,7 +93,6 @@ int main(void)
     coord_client *client;
     coord_keeper *keeper;
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = true; /* a revoked shard passes on only after it is dropped */
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);

@@ -313,8 +313,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                            .grace_ms = CLIENT_SESSION_GRACE_MS_DEFAULT,
                                            .seed = 1,
                                            .endpoints = endpoints,
-                                           .endpoints_count = 2,
-                                           .lets_go_late = size > 0 && data[size - 1] % 2 != 0};
+                                           .endpoints_count = 2};
     struct slice rest = slice_of(data, size);
     struct life l = {.now_ns = 1000 * NS_PER_S};
     struct fuzz_part part;

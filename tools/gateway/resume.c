@@ -130,7 +130,7 @@ static void on_attached_to_close(void *context, const coord_result *r)
     claim_close(c);
 }
 
-/* With these options the library releases a revoked lock, and ends a killed session. */
+/* Without COORD_RESUME_LOCKS the library releases a revoked lock, and ends a killed session. */
 void claim_close_unattached(struct http_claim *c)
 {
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;

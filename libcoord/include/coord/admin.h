@@ -311,8 +311,7 @@ COORD_API void coord_activity_free(coord_activity *activity);
 /* ---- administration ---- */
 
 /* Revokes a node's lock from all holders. The next waiter gets it when each holder has released
- * it, which the library does at once by default, or has lost its session. Returns
- * COORD_ERR_NOT_HELD if the lock is not held. */
+ * it, or has lost its session. Returns COORD_ERR_NOT_HELD if the lock is not held. */
 COORD_API COORD_MUST_USE coord_error coord_unlock_force(coord_session *session, const char *path,
                                                         int64_t deadline_ms);
 /* Revokes only the exclusive grant that @sequencer names; a later holder keeps the lock. Returns
@@ -321,8 +320,9 @@ COORD_API COORD_MUST_USE coord_error coord_unlock_force(coord_session *session, 
 COORD_API COORD_MUST_USE coord_error coord_unlock_force_only(coord_session *session,
                                                              const char *sequencer,
                                                              int64_t deadline_ms);
-/* Kills session @id. It ends when its client confirms, at the next KeepAlive, or when its lease
- * expires. Returns COORD_ERR_NO_NODE if the session does not exist. */
+/* Kills session @id. It ends when its client has heard of that at the next KeepAlive and has
+ * released its locks, or when its lease expires. Returns COORD_ERR_NO_NODE if the session does not
+ * exist. */
 COORD_API COORD_MUST_USE coord_error coord_session_kill(coord_session *session, uint64_t id,
                                                         int64_t deadline_ms);
 /* Transfers the cell's leadership to member @to (0: the leader chooses). No data or session is

@@ -59,8 +59,8 @@ typedef struct coord_command_end {
  * has COORD_LOCK_TOKEN, COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
  * COORD_LOCK_SEQUENCERS with a line for each path of coord_lock_acquire_all. Does not wait for the
  * cell; uses one thread.
- * @lock     of a session with lets_go_late. Close the command before releasing the lock or closing
- *           the session; otherwise it is killed, but possibly after the next grant.
+ * @lock     close the command before releasing the lock or closing the session;
+ *           otherwise it is killed, but possibly after the next grant.
  * @argv     ends with NULL; argv[0] is searched in PATH.
  * @options  NULL for the defaults.
  * Returns COORD_OK, COORD_ERR_NOT_HELD, COORD_ERR_JEOPARDY (too little of the lease is left),

@@ -16,7 +16,7 @@ extern "C" {
  *
  * @endpoints        as for coord_client_open. NULL reads the environment variable COORD_ENDPOINTS.
  * @client_options   NULL for the defaults. COORD_CLIENT_NO_WAIT is implied.
- * @session_options  NULL for the defaults. lets_go_late is implied.
+ * @session_options  NULL for the defaults.
  * @ret_keeper       free with coord_keeper_close(), which also closes the client.
  *
  * Returns COORD_OK, COORD_ERR_INVALID or COORD_ERR_UNSUPPORTED, as coord_client_open does. */
@@ -39,7 +39,6 @@ typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
  * - COORD_ERR_TIMEOUT, COORD_ERR_MAYBE_APPLIED or COORD_ERR_UNAVAILABLE without a stop or an
  *   interrupt, if the cell was unreachable during the failed call, or does not answer now.
  *
- * @keeper   of coord_keeper_connect, or one whose sessions have lets_go_late.
  * @value    @length bytes that are published with each election, such as an address.
  * @options  as for coord_campaign_with; may be NULL.
  * @work     runs in the calling thread, and may block.
@@ -60,7 +59,6 @@ COORD_API COORD_MUST_USE coord_error coord_lead(coord_keeper *keeper, const char
  * The lock also counts as lost once only a sixth of the lease is left, which is the time that the
  * work has to stop. That is final: coord_lock_lost stays true, and coord_lock_safe_ms counts down.
  *
- * @keeper      of coord_keeper_connect, or one whose sessions have lets_go_late.
  * @options     as for coord_lock_path; may be NULL.
  * @timeout_ms  limits the whole call. 0 tries once, and COORD_FOREVER waits without a limit.
  * @ret_lock    free with coord_unlock(). Until then, coord_keeper_close does not end its session.

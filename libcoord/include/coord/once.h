@@ -40,7 +40,6 @@ typedef bool coord_work_callback(void *context, coord_lock *lock, int64_t tick_m
  * between the two, another replica repeats the work. While deadline_ms has its default value, the
  * record waits through an outage for as long as the session lives.
  *
- * @session      with lets_go_late, a lock that is taken by force passes on only after @work.
  * @timeout_ms   of the wait for the lock. With 0, the call skips the tick if the lock is held.
  * @work         runs in the calling thread, and may block.
  * @ret_outcome  may be NULL.

@@ -1,11 +1,13 @@
-"""Decides which `with` blocks keep their locks when their cell is closed.
+"""Decides which holders keep their locks when their cell is closed.
 
-A close releases no lock under a block that can still run, unless that block has called close() itself.
+A close releases no lock under a block that can still run, unless that block has called close() itself. Without a
+block, the same holds for the thread or task that has acquired the lock, for as long as it lives.
 
-Such a block is told of the close at once. The session stays open until the last one has ended."""
+Such a holder is told of the close at once. The session stays open until the last one has released or ended."""
 
 import asyncio
 import threading
+import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
@@ -16,6 +18,8 @@ from ._waiting import Wait, left_until, wait_in_thread
 if TYPE_CHECKING:
     from ._claims import Claim
 
+POLL_S = 0.05  # between two looks at whether a holder without a block still lives
+
 
 def _closer() -> Caller | None:
     """Returns the caller of close(). A callback of an event loop belongs to no block, so it gets None."""
@@ -25,27 +29,37 @@ def _closer() -> Caller | None:
         return this_task()
 
 
+def _is_own(claim: "Claim", closer: Caller | None) -> bool:
+    if claim.in_block:
+        return claim.holder == closer
+    return claim.holder.runner() is threading.current_thread() or (
+        closer is not None and claim.holder.runner is closer.runner
+    )
+
+
 def exempt_own(claims: Iterable["Claim"]) -> None:
-    """Lets the close release the locks of the caller's own blocks. A signal handler has none, because the block
+    """Lets the close release the caller's own locks. A signal handler has none, because the code
     that it has interrupted goes on afterwards."""
     closer = _closer()
-    own = [claim for claim in claims if closer is not None and claim.block_caller == closer]
+    own = [claim for claim in claims if _is_own(claim, closer)]
     if own and not _introspection.is_in_signal_handler():
         for claim in own:
             claim.ends_with_cell = True
 
 
 def exempt_stopped(claims: Iterable["Claim"]) -> None:
-    """Lets the interpreter's exit release the locks of all blocks except those of other live threads."""
+    """Lets the interpreter's exit release all locks except those of other live threads."""
     others = set(threading.enumerate()) - {threading.current_thread()}
     for claim in claims:
-        if claim.block_thread is None or claim.block_thread() not in others:
+        if claim.holder_thread() not in others:
             claim.ends_with_cell = True
 
 
 async def await_ends(claims: Iterable["Claim"], wait: Wait, end: float) -> None:
-    """Waits until the blocks have ended, or until `end`. It skips those that cannot run while this thread waits."""
+    """Waits until their holders are done, or until `end`. It skips those that cannot run while this thread waits."""
     for claim in claims:
-        is_here = claim.block_thread is not None and claim.block_thread() is threading.current_thread()
-        if claim.dropped is not None and not (is_here and wait is wait_in_thread):
-            await wait(claim.dropped, left_until(end))
+        if claim.dropped is None or (claim.holder_thread() is threading.current_thread() and wait is wait_in_thread):
+            continue
+        while claim.outlives_close and time.monotonic() < end:
+            await wait(claim.dropped, left_until(end if claim.in_block else min(end, time.monotonic() + POLL_S)))
+        claim.review()

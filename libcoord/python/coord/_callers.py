@@ -18,6 +18,12 @@ class Caller:
         self.runner, self.job, self.is_sole_worker = weakref.ref(runner), job, is_sole_worker
         hash(self.runner)  # so it is still a key after the runner's end
 
+    @property
+    def is_finished_task(self) -> bool:
+        """A task of a closed loop never runs again."""
+        runner = self.runner()
+        return runner is None or (isinstance(runner, asyncio.Task) and (runner.done() or runner.get_loop().is_closed()))
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Caller) and self.runner is other.runner and self.job == other.job
 

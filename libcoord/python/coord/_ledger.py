@@ -53,7 +53,7 @@ class Entry:
         return next((caller.runner for caller in self.callers if caller.is_sole_worker), None)
 
     def begin_block(self, frame: Frame) -> None:
-        self.claim.block_caller, self.claim.block_thread = self.callers[-1], weakref.ref(threading.current_thread())
+        self.claim.holder, self.claim.holder_thread = self.callers[-1], weakref.ref(threading.current_thread())
         self.claim.in_block, self.block_runner = True, self.callers[-1].runner
         self.stack, self.claim.place = stack_of(frame), place_of(frame)
         if self.guard is not None:  # the frame itself would keep the statement's token alive

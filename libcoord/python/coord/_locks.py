@@ -132,7 +132,7 @@ class BaseLock:
     def _entry(self, ledger: Ledger, *asker: Caller) -> Entry:
         callers = (self._caller(), *asker)
         ledger.admit(callers)
-        return Entry(Claim(self._cell, self._wish, callers[-1].runner), callers)
+        return Entry(Claim(self._cell, self._wish, callers[-1]), callers)
 
     def _block(self, frame: Frame, *asker: Caller) -> Entry:
         token = take_token(self, frame)

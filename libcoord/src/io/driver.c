@@ -293,9 +293,17 @@ static void publish_id(struct coord_session *s)
         return;
     pthread_mutex_lock(&s->client->mutex);
     s->id = client_session_id(s->pure);
-    if (avl_insert(&s->client->by_id, &s->by_id, &s->id, by_session_id) != NULL)
+    s->is_published = avl_insert(&s->client->by_id, &s->by_id, &s->id, by_session_id) == NULL;
+    if (!s->is_published)
         s->id = 0; /* no cell gives one id to two: it gets no KeepAlive answered */
     pthread_mutex_unlock(&s->client->mutex);
+}
+
+void session_withdraw_id(struct coord_session *s)
+{
+    if (s->is_published)
+        avl_remove(&s->client->by_id, &s->by_id);
+    s->is_published = false;
 }
 
 static void watched(struct coord_session *s, const Coord__V1__Event *event, bool is_overwritten)
@@ -309,7 +317,7 @@ static void watched(struct coord_session *s, const Coord__V1__Event *event, bool
         dispatch_event(&s->client->dispatch, w, event);
 }
 
-/* A revoked lock that the application cannot release, in a session with lets_go_late: it is the
+/* A revoked lock that the application cannot release: it is the
  * previous process's, or its acquire or adoption has not returned. That call may be waiting for a
  * renewal, which the cell withholds until the release. */
 struct orphan {
@@ -320,7 +328,7 @@ struct orphan {
 
 static void revoked(struct coord_session *s, const Coord__V1__Event *event)
 {
-    if (locks_revoked(s, event->handle) || !s->lets_go_late)
+    if (locks_revoked(s, event->handle))
         return;
     s->withholds_orphan = s->resumes_locks;
     if (s->withholds_orphan)
@@ -406,6 +414,7 @@ static void step(struct coord_session *s, struct client_event *event)
     }
     event->now_ns = now_ns();
     event->epoch = atomic_load(&s->client->epoch);
+    event->holds_locks = locks_are_in_use(s);
     margin_check(s, event->now_ns); /* a renewal would hide that the margin had begun */
     client_session_step(s->pure, event, &s->out);
     if (s->out.epoch != 0)
@@ -660,8 +669,7 @@ bool session_abandon(struct coord_session *s)
     route_close(search_enter(s->client), &s->route);
     search_leave(s->client);
     pthread_mutex_lock(&s->client->mutex);
-    if (s->id != 0)
-        avl_remove(&s->client->by_id, &s->by_id);
+    session_withdraw_id(s);
     list_remove(&s->place);
     pthread_mutex_unlock(&s->client->mutex);
     timer_cancel(&s->timer); /* last: discovery sets it while the session is listed */

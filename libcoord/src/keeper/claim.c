@@ -31,8 +31,6 @@ static coord_error claim_check(const struct claim *claim)
         return e;
     if (claim->elects && claim->options->shared)
         return fail(COORD_ERR_INVALID, "options: an election cannot use a shared lock");
-    if (!claim->keeper->options.lets_go_late)
-        return fail(COORD_ERR_INVALID, "keeper: its sessions must have lets_go_late");
     return keeper_check_path(claim->keeper, claim->path);
 }
 

@@ -257,16 +257,15 @@ coord_error coord_keeper_connect(const char *endpoints, const coord_client_optio
     if (ret_keeper == NULL)
         return fail_null("ret_keeper");
     coord_client_options at_once = *client_options_or_default(client_options);
-    coord_session_options late = *session_options_or_default(session_options);
+    session_options = session_options_or_default(session_options);
     at_once.flags |= COORD_CLIENT_NO_WAIT;
-    late.lets_go_late = true;
     coord_client *client = NULL;
-    coord_error e = session_options_check(&late);
+    coord_error e = session_options_check(session_options);
     if (e == COORD_OK)
         e = coord_client_open(endpoints, &at_once, &client);
     if (e != COORD_OK)
         return e;
-    CHECK(coord_keeper_open(client, &late, start_nothing, NULL, ret_keeper) == COORD_OK);
+    CHECK(coord_keeper_open(client, session_options, start_nothing, NULL, ret_keeper) == COORD_OK);
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller's reference keeps the keeper */
     (*ret_keeper)->owns_client = true;
     return COORD_OK;

@@ -39,7 +39,7 @@ int64_t margin_wake_ns(const struct coord_session *s)
 void lock_take_loan(struct coord_lock *lock)
 {
     struct coord_session *s = lock->node->session;
-    CHECK(s->keeper != NULL && s->lets_go_late);
+    CHECK(s->keeper != NULL);
     pthread_mutex_lock(&s->mutex);
     lock->has_loan = s->has_margin = true;
     pthread_mutex_unlock(&s->mutex);

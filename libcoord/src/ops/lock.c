@@ -91,6 +91,7 @@ void lock_free(struct coord_lock *lock)
     if (!is_inherited(lock)) {
         pthread_mutex_lock(&s->mutex);
         list_remove(&lock->place);
+        s->handed_out_count -= lock->handed_out;
         pthread_mutex_unlock(&s->mutex);
     }
     atomic_store(&lock->node->holding, 0);
@@ -115,6 +116,11 @@ bool locks_revoked(struct coord_session *s, uint64_t handle)
             dispatch_loss(&s->client->dispatch, s, lock);
     }
     return handed_out;
+}
+
+bool locks_are_in_use(const struct coord_session *s)
+{
+    return s->handed_out_count > 0 || s->resumes_locks;
 }
 
 bool lock_is_revoked(const struct coord_lock *lock)
@@ -148,8 +154,10 @@ coord_error lock_hand_out(struct coord_lock *lock)
     struct coord_session *s = lock->node->session;
     pthread_mutex_lock(&s->mutex);
     bool lost = lock_is_revoked(lock);
-    for (; lock != NULL; lock = lock->next)
+    for (; lock != NULL; lock = lock->next) {
+        s->handed_out_count += !lost - lock->handed_out;
         lock->handed_out = !lost;
+    }
     pthread_mutex_unlock(&s->mutex);
     return lost ? fail(COORD_ERR_NOT_HELD, "the lock was taken by force") : COORD_OK;
 }

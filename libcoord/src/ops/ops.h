@@ -97,6 +97,9 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish);
 /* Begins a call that releases the lock. It sets c->lock and frees it in the end, unless the call is
  * not allowed to block. */
 coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadline_ms);
+/* Ends the session of a release if it was killed, and no other lock of it is in use. A blocking
+ * release waits for that within its deadline. No mutex is held. */
+void killed_session_end(const struct call *release);
 /* Returns the sequencer in an answer, or NULL if it has none. The caller frees it. */
 char *sequencer_granted(const Coord__V1__Answer *answer);
 /* Sends a release for which no call waits. It is retried as long as the session lives. */

@@ -73,7 +73,10 @@ static bool stop_holding(struct coord_lock *lock)
 
 static coord_error free_lock(struct call *c, coord_error e)
 {
+    bool was_in_use = c->lock->handed_out;
     lock_free(c->lock);
+    if (was_in_use && e != COORD_OK)
+        killed_session_end(c);
     return e;
 }
 
@@ -110,8 +113,7 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
         return e;
     c->lock = lock;
     call_then(c, free_lock);
-    bool is_set = lock->next != NULL;
-    if (is_set && release_chained(lock) && e == COORD_OK)
+    if (lock->next != NULL && release_chained(lock) && e == COORD_OK)
         call_then(c, report_revoked);
     if (e != COORD_OK)
         return e; /* after a fork: the parent keeps the lock */
@@ -124,10 +126,7 @@ coord_error lock_release(struct call *c, struct coord_lock *lock, int64_t deadli
     if (!stop_holding(lock))
         return call_write(c, &write, NULL);
     call_then(c, report_revoked);
-    if (c->session->lets_go_late)
-        return call_let_go(c, &write);
-    /* The session has released this lock already, but the answer also covers the chained ones. */
-    return is_set ? call_write(c, &write, NULL) : COORD_OK;
+    return call_let_go(c, &write);
 }
 
 coord_error coord_unlock(coord_lock *lock, int64_t deadline_ms)

@@ -28,7 +28,6 @@ struct client_session *client_session_new(const struct client_session_config *co
     CHECK(strlen(host) <= CLIENT_SESSION_HOST_BYTES_MAX);
     s->host = check_strdup(host);
     s->pid = config->pid;
-    s->lets_go_late = config->lets_go_late;
     s->id = config->session;
     s->adopting = s->id != 0;
     s->caching.known = s->caching.flushes = s->adopting; /* the process before may have cached */
@@ -245,6 +244,7 @@ void client_session_step(struct client_session *s, const struct client_event *ev
     s->sending = 0;
     s->now_ns = ns_max(s->now_ns, event->now_ns);
     s->epoch = event->epoch;
+    s->holds_locks = event->holds_locks;
 
     /* Old servers may still renew it, but its locks no longer exclude anybody. */
     if (epoch_is_after(s->epoch, s->id) && !s->adopting && !client_over(s))

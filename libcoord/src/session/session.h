@@ -103,7 +103,6 @@ struct client_session_config {
     const char *host;                    /* copied; may be NULL */
     uint32_t pid;
     uint32_t round_trip_ms; /* to a distant cell; lengthens timeouts, never the lease */
-    bool lets_go_late;      /* what is taken by force is released by the caller; session_force.c */
     bool witnessed;         /* a witness may report this process's death; only when opening */
     /* Reattach instead of opening: both set. */
     uint64_t session;
@@ -129,8 +128,8 @@ enum client_event_kind {
     CLIENT_EVENT_SUBMIT_READ,  /* .token, .read, .deadline_ns */
     CLIENT_EVENT_WATCH,        /* .token, .watch (id chosen by the caller), .deadline_ns */
     CLIENT_EVENT_UNWATCH,      /* .watch_id */
-    CLIENT_EVENT_LET_GO,       /* likewise, .write a Release: of a lock that was taken by force, in
-                                  a session that lets go late. It is sent in jeopardy too */
+    CLIENT_EVENT_LET_GO,       /* likewise, .write a Release: of a lock that was taken by force.
+                                  It is sent in jeopardy too */
     CLIENT_EVENT_RETRACT,      /* .grant: of a campaign that failed; its value is cleared */
     CLIENT_EVENT_GIVE_UP,      /* .token: the caller waits no longer: as if the deadline passed,
                                   but CANCELLED where that would be TIMEOUT */
@@ -152,6 +151,8 @@ struct client_event {
     /* Of a waiting acquire whose call holds a lock already. It does not wait in the client behind
      * other waiters, because they may be waiting for that lock. */
     bool holds_another;
+    /* With any event: work may rely on a lock, so a kill must not end the session early. */
+    bool holds_locks;
     bool always;                   /* of a read: it is taken however many there are */
     const Coord__V1__Write *write; /* borrowed; packed by the step */
     const Coord__V1__Read *read;
@@ -266,7 +267,11 @@ int64_t client_session_safe_ns(const struct client_session *s, int64_t now_ns);
  * step; NULL: ask, with Read.cache. */
 const Coord__V1__Answer *client_session_cached(struct client_session *s, const char *path,
                                                int64_t now_ns);
-uint64_t client_session_id(const struct client_session *s);   /* 0 while OPENING */
+uint64_t client_session_id(const struct client_session *s); /* 0 while OPENING */
+/* True if it was killed, and its EndSession is on its way. */
+bool client_session_is_parting(const struct client_session *s);
+/* True if it was killed while it held locks, and so is left to its lease. */
+bool client_session_withholds_end(const struct client_session *s);
 uint64_t client_session_term(const struct client_session *s); /* of its leader; 0: unknown */
 const uint8_t *client_session_secret(const struct client_session *s);
 uint32_t client_session_ttl_ms(const struct client_session *s); /* as granted */

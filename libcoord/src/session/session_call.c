@@ -181,7 +181,7 @@ void client_call_write(struct client_session *s, const struct client_event *even
     c->revoked = lets_go ? event->write->release->handle : 0;
     c->in_order = event->in_order;
     c->holds_another = event->holds_another;
-    if (lets_go && (c->token != 0 || s->lets_go_late))
+    if (lets_go)
         expedite_ordered(s);
     bool urgent = kind == CLIENT_CALL_CANCEL || lets_go ||
                   (kind == CLIENT_CALL_RELEASE && client_hold_spares(s));

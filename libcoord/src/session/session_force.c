@@ -1,9 +1,8 @@
 /* session_force.c - what an operator takes away: a lock, or the whole session.
  *
- * The servers hold the lease back until the session has let go, so letting go
- * waits for nothing: not for the application, and not for a renewed lease. Unless the
- * application asked for it: then it has what is left of the lease to end what relies on
- * the lock, and releases it by itself; a session that was killed ends with its lease. */
+ * The servers hold the lease back until the session has let go. The application may be in the
+ * middle of a step that was called safe, so only the caller releases a revoked lock. A killed
+ * session agrees to its end only if the caller holds no lock; otherwise its lease runs out. */
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
@@ -23,26 +22,16 @@ bool client_is_released(const struct client_session *s, uint64_t handle)
 
 void client_revoked(struct client_session *s, const Coord__V1__Event *event)
 {
-    if (client_over(s) || event->handle == 0)
-        return;
-    Coord__V1__Release m = COORD__V1__RELEASE__INIT;
-    Coord__V1__Write write = COORD__V1__WRITE__INIT;
-    m.path = event->path;
-    m.handle = event->handle;
-    write.op_case = COORD__V1__WRITE__OP_RELEASE;
-    write.release = &m;
-    struct client_event let_go = {
-        .kind = CLIENT_EVENT_LET_GO, .write = &write, .deadline_ns = NEVER_NS};
-    if (!s->lets_go_late)
-        client_call_write(s, &let_go);
-    client_effect_add(s, CLIENT_EFFECT_REVOKED)->event = event;
+    if (!client_over(s) && event->handle != 0)
+        client_effect_add(s, CLIENT_EFFECT_REVOKED)->event = event;
 }
 
 void client_killed(struct client_session *s)
 {
     if (s->closing)
         return; /* its end is on its way already */
-    s->parting = s->link == CLIENT_LINK_ATTACHED && !s->lets_go_late;
+    s->parting = s->link == CLIENT_LINK_ATTACHED && !s->holds_locks;
+    s->withholds_end = s->holds_locks;
     client_finish(s, CLIENT_SESSION_EXPIRED, ERR_EXPIRED, NULL);
     if (!s->parting)
         return; /* its lease runs out, for it is not renewed */
@@ -54,6 +43,16 @@ void client_killed(struct client_session *s)
     struct client_call *c = client_call_new(CLIENT_FIELD_WRITE, &write.base);
     c->kind = CLIENT_CALL_END;
     client_call_submit(s, c, &s->urgent);
+}
+
+bool client_session_is_parting(const struct client_session *s)
+{
+    return s->parting;
+}
+
+bool client_session_withholds_end(const struct client_session *s)
+{
+    return s->withholds_end;
 }
 
 void client_part_over(struct client_session *s)

@@ -46,7 +46,6 @@ int main(int argc, char **argv)
     coord_session *session = NULL;
     coord_session_options holding = COORD_SESSION_OPTIONS_INIT;
     holding.ttl_ms = (uint32_t)numbers[TTL_MS];
-    holding.lets_go_late = true;
     coord_once_options when = COORD_ONCE_OPTIONS_INIT;
     when.period_ms = numbers[PERIOD_MS];
     when.tick_ms = numbers[TICK_MS];

@@ -27,7 +27,7 @@ def work(grant):
 
 
 try:
-    with coord.connect(ttl=ttl_ms / 1000, lets_go_late=True) as cell:
+    with coord.connect(ttl=ttl_ms / 1000) as cell:
         when: float | datetime.date = datetime.datetime.fromtimestamp(tick_ms / 1000) if tick_ms else period_ms / 1000
         sys.exit(0 if cell.once(path, when, work, timeout=None if wait_ms < 0 else wait_ms / 1000) else SKIPPED)
 except coord.Error as error:

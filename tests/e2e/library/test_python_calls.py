@@ -190,13 +190,13 @@ class Locks(package.Connected):
     def test_a_revoked_lock_sets_lost_and_raises(self):
         with self.assertRaisesRegex(coord.LockLost, "/forced.*by force") as caught:
             with self.c.lock("/forced") as lock:
-                self.cell.ok("unlock", "--force", "/forced")
+                self.revoke("/forced")
                 self.assertTrue(lock.lost.wait(WAIT_S))
                 raise KeyError
         self.assertIsInstance(caught.exception.__cause__, KeyError)
 
-    def test_with_lets_go_late_a_revoked_lock_passes_on_after_the_block(self):
-        with self.assertRaises(coord.LockLost), self.connect(lets_go_late=True, ttl=60).lock("/late") as lock:
+    def test_a_revoked_lock_passes_on_after_the_block(self):
+        with self.assertRaises(coord.LockLost), self.connect(ttl=60).lock("/late") as lock:
             self.enterContext(self.cell.begin("unlock", "--force", "/late"))
             self.assertTrue(lock.lost.wait(WAIT_S))
             self.assertFalse(self.c.lock("/late").acquire(timeout=0.2))
@@ -204,8 +204,9 @@ class Locks(package.Connected):
             pass
 
     def test_a_killed_session_loses_its_locks_and_is_replaced(self):
-        with self.assertRaisesRegex(coord.LockLost, "session|force"), self.c.lock("/killed") as lock:
-            self.kill_session(self.c)
+        c = self.connect(ttl=3)
+        with self.assertRaisesRegex(coord.LockLost, "session|force"), c.lock("/killed") as lock:
+            self.kill_session(c)
             self.assertTrue(lock.lost.is_set())
         with lock:
             self.assertFalse(lock.lost)
@@ -334,7 +335,7 @@ class Asyncio(package.WithCell):
         async def scene(c):
             with self.assertRaises(coord.LockLost):
                 async with c.lock("/aio-lost"), c.lock("/aio-inner"):
-                    self.cell.ok("unlock", "--force", "/aio-lost")
+                    self.revoke("/aio-lost")
                     await asyncio.Future()
             self.assertEqual(asyncio.current_task().cancelling(), 0)
             self.assertTrue(await c.lock("/aio-inner").acquire(blocking=False))
@@ -357,7 +358,7 @@ class Asyncio(package.WithCell):
             with self.assertRaises(coord.LockLost):
                 async with lock:
                     outliving = asyncio.create_task(helper(lock, replaced))
-                    self.cell.ok("unlock", "--force", "/aio-outlived")
+                    self.revoke("/aio-outlived")
                     await asyncio.Future()
             async with lock:
                 replaced.set()

@@ -36,9 +36,11 @@ class Scene(package.Connected):
         return cell.until(connect, 20, "it connects within a second")
 
     def force(self, holder):
+        """The lock passes on, although its holder has not released it."""
         lost = holder.lost
-        self.cell.ok("unlock", "--force", holder.sequencer.path)
+        self.revoke(holder.sequencer.path)
         cell.until(lost.is_set, 10, "the loss is known")
+        lost._claim.drop()  # saves the wait for the end of its lease
 
 
 class Rule(Scene):
@@ -115,7 +117,7 @@ class Rule(Scene):
         self.assertTrue(next(self.lock(lambda: (each for each in [self.lock.locked()]))()))
 
     def test_what_an_outage_loses_is_released_after_its_lock_delay(self):
-        c = self.connect(ttl=2, lets_go_late=True)
+        c = self.connect(ttl=2)
         locks = c.elect(self.path + "/e"), c.semaphore(self.path + "/s", 1), c.lock(self.path, delay=1)
         for lock in locks:
             lock.acquire()
@@ -126,9 +128,9 @@ class Rule(Scene):
             self.assertGreater(time.monotonic(), free_from - 0.01)
         self.await_no_claim(self.path)
 
-    def test_with_lets_go_late_a_forgotten_grant_ends_with_its_lease(self):
+    def test_a_forgotten_grant_ends_with_its_lease(self):
         for is_killed in False, True:
-            c = self.connect(ttl=2, lets_go_late=True)
+            c = self.connect(ttl=2)
             grant = c.lock(self.path).grant()
             free_from = time.monotonic() + grant.safe_for
             self.enterContext(self.cell.begin(*(("session", "kill", str(c.session_id)) if is_killed
@@ -137,8 +139,8 @@ class Rule(Scene):
                 self.assertTrue(grant.lost and time.monotonic() > free_from - 0.01)
 
     def test_the_loss_of_one_path_releases_the_others(self):
-        self.c.lock(self.path + "/a", self.path + "/b").acquire()
-        self.cell.ok("unlock", "--force", self.path + "/a")
+        self.connect(ttl=2).lock(self.path + "/a", self.path + "/b").acquire()
+        self.revoke(self.path + "/a")
         self.await_no_claim(self.path)
 
     def test_a_block_does_not_begin_with_a_grant_that_is_lost(self):
@@ -147,9 +149,11 @@ class Rule(Scene):
                 task = asyncio.create_task(c.lock(self.path).__aenter__())
                 await asyncio.sleep(0)
                 cell.until(self.lock.locked, 10, "it is granted while the loop is blocked")
-                self.cell.ok("unlock", "--force", self.path)
-                with self.lock, self.assertRaises(coord.NotHeld):
+                self.revoke(self.path)
+                self.in_pool(asyncio.run, c.get(self.path))  # its answer follows the revocation
+                with self.assertRaises(coord.NotHeld):
                     await task
+                self.await_no_claim(self.path)
         asyncio.run(main())
 
     def test_a_grant_never_stands_for_the_next(self):
@@ -207,18 +211,18 @@ class Blocks(Scene):
         cell.until(survives, 60, "a session survives")
 
     def test_a_lost_grant_that_a_block_still_holds_after_a_lease_is_reported_with_its_place(self):
-        c = self.connect(ttl=2)
+        c = self.connect(ttl=3)  # longer than the wait of a close
         with self.assertLogs("coord", "WARNING") as log, self.assertRaises(coord.LockLost), contextlib.ExitStack() as stack:
-            with self.assertRaises(coord.LockLost), c.lock(self.path + "/brief", self.path + "/1") as brief:
-                self.force(brief)
-            both, line = stack.enter_context(c.lock(self.path + "/a", self.path)), sys._getframe().f_lineno
-            self.force(both)
+            _, line = stack.enter_context(c.lock(self.path + "/a", self.path)), sys._getframe().f_lineno
+            with self.assertRaises(coord.LockLost), c.lock(self.path + "/brief"):
+                self.in_pool(c.close)
             warnings = cell.until(lambda: [text for text in log.output if "still holds" in text], 20, "it warns")
         self.assertRegex(warnings[0], f"/a, .* the block that began at {__file__}:{line} still holds it")
 
     def test_the_loss_of_one_path_leaves_the_others_to_the_block(self):
         with self.assertRaises(coord.LockLost), self.c.lock(self.path + "/a", self.path) as both:
-            self.force(both)
+            self.revoke(self.path + "/a")
+            self.assertTrue(both.lost.wait(WAIT_S))
             taken = self.lock.acquire(timeout=0.2)
         self.assertFalse(taken)
         self.await_no_claim(self.path)
@@ -378,8 +382,9 @@ class Sharing(Scene):
         self.await_no_claim(self.path)
 
     def test_a_loss_that_the_program_has_not_seen_is_not_hidden_by_the_next_grant(self):
+        self.lock = self.connect(ttl=2).lock(self.path)
         self.in_pool(self.lock.acquire)
-        self.cell.ok("unlock", "--force", self.path)
+        self.revoke(self.path)
         self.await_no_claim(self.path)
         lost = self.in_pool(lambda: self.lock.acquire() and self.lock.lost)
         self.assertRaisesRegex(coord.Invalid, "several", self.lock.check)

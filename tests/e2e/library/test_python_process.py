@@ -371,8 +371,9 @@ class Ends(package.WithCell):
             Guard()
             import logging  # a filter starts the collection in the thread that reports the loss
             logging.getLogger("coord").addFilter(lambda _: gc.collect())
-            subprocess.run([os.environ["COORD_BIN"] + "/coordctl", "unlock", "--force", "/final-forced"],
-                           capture_output=True, check=True)
+            subprocess.run([os.environ["COORD_BIN"] + "/coordctl", "unlock", "--force", "--wait", "0s",
+                            "/final-forced"],
+                           capture_output=True)
             while not threads or c.exists("/final-node"):
                 time.sleep(0.01)
             assert threads == ["coord"] and not c.lock("/final").locked()"""))

@@ -134,7 +134,7 @@ class Play:
         self.chance.shuffle(self.faults)
 
     def force(self):
-        self.test.cell.ctl("unlock", "--force", PATH)
+        self.test.cell.ctl("unlock", "--force", "--wait", "0s", PATH)
 
     def kill(self):
         self.test.cell.ctl("session", "kill", str(self.chance.choice((self.own, self.aio)).session_id))
@@ -206,8 +206,9 @@ class SharedLock(package.Connected):
         lock, rival = self.c.lock("/stale"), self.connect().lock("/stale")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             lost = pool.submit(next, stale := block()).result().lost  # type: ignore[attr-defined]  # mypy cannot infer the result
-            self.cell.ok("unlock", "--force", "/stale")
+            self.revoke("/stale")
             self.assertTrue(lost.wait(cell.deadline(10)))
+            lost._claim.drop()  # saves the wait for the end of its lease
             with contextlib.suppress(coord.LockLost), lock:
                 with contextlib.suppress(coord.LockLost):
                     list(stale)
@@ -216,7 +217,7 @@ class SharedLock(package.Connected):
             self.await_no_claim("/stale")
 
             pool.submit(lock.acquire).result()
-            self.cell.ok("unlock", "--force", "/stale")
+            self.revoke("/stale")
             cell.until(lambda: lock.lost, 10, "it is lost")
             pool.submit(lock.acquire).result()
             self.assertRaises(coord.LockLost, pool.submit(lock.release).result)

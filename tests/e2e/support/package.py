@@ -36,6 +36,11 @@ class WithCell(unittest.TestCase):
         self.assertEqual((program.wait(), program.complained()), (0, ""))
         return program.lines()
 
+    def revoke(self, path: str) -> None:
+        """Takes the lock by force, and does not wait for its holder, which may be the caller."""
+        done = self.cell.ctl("-o", "json", "unlock", "--force", "--wait", "0s", path)
+        self.assertTrue(done.stdout, done.stderr)
+
     def await_no_claim(self, path: str) -> None:
         cell.until(lambda: not self.cell.json("locks", path)["locks"], 10, f"no claim below {path}")
 

@@ -142,6 +142,7 @@ static void note(struct bench *b, const struct client_effect *e)
 static void step(struct bench *b, struct client_event event)
 {
     event.now_ns = b->now_ns;
+    event.holds_locks = b->holds_locks;
     client_session_step(b->session, &event, &b->out);
     b->wake_at_ns = b->out.wake_at_ns;
     for (uint32_t i = 0; i < b->out.count; i++)

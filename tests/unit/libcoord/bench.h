@@ -66,6 +66,7 @@ struct bench {
     bool proxied;          /* likewise */
     const char *forwarder; /* of the next link, or NULL */
     bool of_jury;          /* likewise */
+    bool holds_locks;      /* of every event */
     bool in_order;         /* of the writes that are submitted */
     bool always;           /* of the reads */
     uint64_t last_seq;     /* that the server tells to an Attach */

@@ -245,9 +245,8 @@ static void test_adopt__a_node_made_again_is_told_apart(void)
     close_all(client, s);
 }
 
-/* @late: whoever attaches lets go of its locks late; of this one, which it does not know,
- * at once all the same. */
-static void expect_forced_is_gone(bool late)
+/* The library releases it, because the application does not know it. */
+static void test_adopt__what_was_taken_by_force_is_no_more_to_be_had(void)
 {
     enum { DEFAULT_TTL_MS = 12000 };
     int64_t start_ms = now_ms();
@@ -256,11 +255,7 @@ static void expect_forced_is_gone(bool late)
     coord_client *client = open_client(&cell);
     coord_session *other = open_session(client);
     CU_ASSERT_EQUAL(coord_unlock_force(other, "/adopt/forced", DEADLINE_MS), COORD_OK);
-    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = late;
-    coord_session *s = NULL;
-    CU_ASSERT_EQUAL_FATAL(coord_session_attach(client, &options, left.id, left.secret, &s),
-                          COORD_OK);
+    coord_session *s = attach(client, &left);
     coord_node *node = open_node(s, "/adopt/forced"), *theirs = open_node(other, "/adopt/forced");
     coord_lock *lock = NULL, *passed = NULL;
     CU_ASSERT_EQUAL(coord_lock_adopt(node, 0, DEADLINE_MS, &lock), COORD_ERR_NOT_HELD);
@@ -271,12 +266,6 @@ static void expect_forced_is_gone(bool late)
     coord_node_close(theirs);
     CU_ASSERT_EQUAL(coord_session_close(other, DEADLINE_MS), COORD_OK);
     close_all(client, s);
-}
-
-static void test_adopt__what_was_taken_by_force_is_no_more_to_be_had(void)
-{
-    expect_forced_is_gone(false);
-    expect_forced_is_gone(true);
 }
 
 /* The answer to the next listing of locks is delayed until this lock has been released. */

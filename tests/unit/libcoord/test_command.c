@@ -20,10 +20,9 @@ static coord_client *client;
 static coord_session *s;
 static coord_lock *lock;
 
-static void acquire(bool lets_go_late)
+static void acquire(void)
 {
     coord_session_options o = COORD_SESSION_OPTIONS_INIT;
-    o.lets_go_late = lets_go_late;
     o.ttl_ms = 60000;
     client = open_client(&cell);
     OK(coord_session_open(client, &o, &s));
@@ -59,7 +58,7 @@ static void test_command__each_of_several_reports_its_own_end(void)
 {
     coord_command_end end;
     coord_command *missing = NULL;
-    acquire(true);
+    acquire();
     coord_command *sleeper = start("exec sleep 600");
     expect_end(start("test $COORD_LOCK_PATH = /job && exit 7"), COORD_COMMAND_EXITED, 7);
     OK(coord_command_start(lock, (char *[]){(char[]){"/no/such"}, NULL}, NULL, &missing));
@@ -78,7 +77,7 @@ static void test_command__a_contained_one_gets_a_signal_sent_at_its_start(void)
     char *argv[] = {(char[]){"sleep"}, (char[]){"10"}, NULL};
     coord_command_options options = COORD_COMMAND_OPTIONS_INIT;
     options.contain = true;
-    acquire(true);
+    acquire();
     for (int round = 0; round < 3; round++) {
         coord_command *command = NULL;
         OK(coord_command_start(lock, argv, &options, &command));
@@ -90,7 +89,7 @@ static void test_command__a_contained_one_gets_a_signal_sent_at_its_start(void)
 
 static void test_command__the_exit_code_survives_an_ignored_sigchld(void)
 {
-    acquire(true);
+    acquire();
     signal(SIGCHLD, SIG_IGN);
     expect_end(start("exit 3"), COORD_COMMAND_EXITED, 3);
     signal(SIGCHLD, SIG_DFL);
@@ -99,7 +98,7 @@ static void test_command__the_exit_code_survives_an_ignored_sigchld(void)
 
 static void test_command__a_revocation_a_release_or_a_close_ends_it(void)
 {
-    acquire(true);
+    acquire();
     coord_command *command = start("exec sleep 600");
     OK(coord_command_wait_async(command, MS, future_done, &f));
     coord_command_close(command);
@@ -109,27 +108,17 @@ static void test_command__a_revocation_a_release_or_a_close_ends_it(void)
     OK(coord_unlock_force(s, "/job", MS));
     expect_end(command, COORD_COMMAND_REVOKED, -1);
     release();
-    acquire(true);
+    acquire();
     command = start("exec sleep 600");
     OK(coord_unlock(lock, MS));
     expect_end(command, COORD_COMMAND_RELEASED, -1);
     close_all(client, s);
 }
 
-static void test_command__a_session_that_releases_revoked_locks_at_once_is_refused(void)
-{
-    coord_command *none = NULL;
-    acquire(false);
-    CU_ASSERT_EQUAL(coord_command_start(lock, (char *[]){(char[]){"true"}, NULL}, NULL, &none),
-                    COORD_ERR_INVALID);
-    CU_ASSERT_PTR_NOT_NULL(strstr(coord_error_detail(), "lets_go_late"));
-    release();
-}
-
 static void test_command__it_starts_after_clearenv(void)
 {
     char **before = environ;
-    acquire(true);
+    acquire();
     environ = NULL;
     coord_command *command = start("test $COORD_LOCK_PATH = /job");
     environ = before;
@@ -141,7 +130,7 @@ static void test_command__it_starts_after_clearenv(void)
 static void test_command__a_process_with_another_effective_id_is_refused(void)
 {
     coord_command *none = NULL;
-    acquire(true);
+    acquire();
     if (geteuid() == 0 && setegid(getgid() + 1) == 0) {
         CU_ASSERT_EQUAL(coord_command_start(lock, (char *[]){(char[]){"true"}, NULL}, NULL, &none),
                         COORD_ERR_UNSUPPORTED);
@@ -159,7 +148,6 @@ int main(int argc, char **argv)
         TEST(test_command__a_contained_one_gets_a_signal_sent_at_its_start),
         TEST(test_command__the_exit_code_survives_an_ignored_sigchld),
         TEST(test_command__a_revocation_a_release_or_a_close_ends_it),
-        TEST(test_command__a_session_that_releases_revoked_locks_at_once_is_refused),
         TEST(test_command__it_starts_after_clearenv),
         TEST(test_command__a_process_with_another_effective_id_is_refused),
     };

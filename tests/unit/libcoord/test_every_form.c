@@ -111,11 +111,13 @@ static bool is_full(const char *path)
     return RUN(&f, coord_create_async, s, path, "", 0, NULL, MS) == COORD_ERR_QUOTA;
 }
 
+/* The answer follows the news of a revocation. */
 static bool is_revoked(const coord_lock *lock)
 {
     static struct future f;
     return RUN(&f, coord_check_sequencer_async, s, coord_lock_sequencer(lock), MS) ==
-           COORD_ERR_STALE_SEQUENCER;
+               COORD_ERR_STALE_SEQUENCER ||
+           coord_lock_lost((coord_lock *)(uintptr_t)lock);
 }
 
 static coord_lock *take_own(struct trial *t)

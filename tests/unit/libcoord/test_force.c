@@ -36,12 +36,11 @@ static void test_force__a_lock_taken_away_passes_on_and_its_holder_knows(void)
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(held, DEADLINE_MS, &lock), COORD_OK);
     CU_ASSERT(!coord_lock_lost(lock));
     CU_ASSERT_EQUAL(coord_unlock_force(next, "/force/lock", DEADLINE_MS), COORD_OK);
-    CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(wanted, DEADLINE_MS, &passed), COORD_OK);
-    CU_ASSERT(coord_lock_lost(lock)); /* it knew before another had it */
-    CU_ASSERT_EQUAL(coord_lock_safe_ms(lock), 0);
+    CU_ASSERT(eventually(is_lost, lock, DEADLINE_MS));
     CU_ASSERT(!coord_lock_lost(kept));
     CU_ASSERT(coord_lock_safe_ms(kept) > 0);
     CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_ERR_NOT_HELD);
+    CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(wanted, DEADLINE_MS, &passed), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(kept, DEADLINE_MS), COORD_OK);
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
     coord_node_close(held);
@@ -51,19 +50,10 @@ static void test_force__a_lock_taken_away_passes_on_and_its_holder_knows(void)
     close_all(client, next);
 }
 
-static coord_session *open_late_session(coord_client *client)
-{
-    coord_session *session = NULL;
-    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = true;
-    CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &options, &session), COORD_OK);
-    return session;
-}
-
-static void test_force__who_lets_go_late_keeps_others_out_until_he_does(void)
+static void test_force__a_revoked_lock_keeps_others_out_until_its_release(void)
 {
     coord_client *client = open_client(&cell);
-    coord_session *holder = open_late_session(client), *next = open_session(client);
+    coord_session *holder = open_session(client), *next = open_session(client);
     coord_node *held = open_node(holder, "/force/late"), *wanted = open_node(next, "/force/late");
     coord_lock *lock = NULL, *passed = NULL;
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(held, DEADLINE_MS, &lock), COORD_OK);
@@ -184,7 +174,7 @@ static void test_force__several_locks_of_one_session_are_taken_away(void)
     close_all(client, other);
 }
 
-static void test_force__a_killed_session_expires_and_its_locks_pass_on(void)
+static void test_force__the_locks_of_a_killed_session_pass_on_at_the_last_release(void)
 {
     coord_client *client = open_client(&cell);
     coord_session *killer = open_session(client), *victim = NULL;
@@ -193,19 +183,48 @@ static void test_force__a_killed_session_expires_and_its_locks_pass_on(void)
     int64_t start_ms = now_ms();
     CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &victim), COORD_OK);
     coord_node *held = open_node(victim, "/kill"), *wanted = open_node(killer, "/kill");
-    coord_lock *lock = NULL, *passed = NULL;
+    coord_lock *lock = NULL, *second = NULL, *passed = NULL;
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(held, DEADLINE_MS, &lock), COORD_OK);
+    CU_ASSERT_EQUAL_FATAL(coord_lock_path(victim, "/kill2", NULL, DEADLINE_MS, &second), COORD_OK);
     CU_ASSERT_EQUAL(coord_session_kill(killer, coord_session_id(victim), DEADLINE_MS), COORD_OK);
+    CU_ASSERT(eventually(is_expired, victim, DEADLINE_MS));
+    CU_ASSERT_EQUAL(coord_unlock(second, DEADLINE_MS), COORD_ERR_EXPIRED);
+    CU_ASSERT_EQUAL(coord_lock_acquire(wanted, 300, &passed), COORD_ERR_TIMEOUT);
+    CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_ERR_EXPIRED);
     CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(wanted, 3 * DEADLINE_MS, &passed), COORD_OK);
     CU_ASSERT(now_ms() - start_ms < o.ttl_ms); /* L21: the lease has not run out */
-    CU_ASSERT(eventually(is_expired, victim, DEADLINE_MS));
     CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
-    CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_ERR_EXPIRED);
     CU_ASSERT_EQUAL(coord_session_kill(killer, 999999, DEADLINE_MS), COORD_ERR_NO_NODE);
     coord_node_close(held);
     coord_node_close(wanted);
     CU_ASSERT_EQUAL(coord_session_close(victim, DEADLINE_MS), COORD_ERR_EXPIRED);
     close_all(client, killer);
+}
+
+static void test_force__a_lock_that_nobody_looks_at_passes_on_when_its_lease_ends(void)
+{
+    coord_client *client = open_client(&cell);
+    coord_session *next = open_session(client);
+    coord_session_options o = COORD_SESSION_OPTIONS_INIT;
+    o.ttl_ms = 2000;
+    for (int kills = 0; kills < 2; kills++) {
+        coord_session *holder = NULL;
+        coord_lock *lock = NULL, *passed = NULL;
+        CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &holder), COORD_OK);
+        CU_ASSERT_EQUAL_FATAL(coord_lock_path(holder, "/deaf", NULL, DEADLINE_MS, &lock), COORD_OK);
+        int64_t safe_until_ms = now_ms();
+        safe_until_ms += coord_lock_safe_ms(lock);
+        CU_ASSERT_EQUAL(kills ? coord_session_kill(next, coord_session_id(holder), DEADLINE_MS)
+                              : coord_unlock_force(next, "/deaf", DEADLINE_MS),
+                        COORD_OK);
+        CU_ASSERT_EQUAL_FATAL(coord_lock_path(next, "/deaf", NULL, DEADLINE_MS, &passed), COORD_OK);
+        CU_ASSERT(now_ms() >= safe_until_ms);
+        CU_ASSERT_NOT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_OK);
+        CU_ASSERT(coord_lock_safe_ms(passed) > 0);
+        CU_ASSERT_EQUAL(coord_unlock(passed, DEADLINE_MS), COORD_OK);
+        (void)coord_session_close(holder, DEADLINE_MS);
+    }
+    close_all(client, next);
 }
 
 static uint32_t leader(coord_client *client)
@@ -300,10 +319,11 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_force__a_lock_taken_away_passes_on_and_its_holder_knows),
-        TEST(test_force__who_lets_go_late_keeps_others_out_until_he_does),
+        TEST(test_force__a_revoked_lock_keeps_others_out_until_its_release),
         TEST(test_force__the_application_is_told_once_of_each_lock_that_was_taken),
         TEST(test_force__several_locks_of_one_session_are_taken_away),
-        TEST(test_force__a_killed_session_expires_and_its_locks_pass_on),
+        TEST(test_force__the_locks_of_a_killed_session_pass_on_at_the_last_release),
+        TEST(test_force__a_lock_that_nobody_looks_at_passes_on_when_its_lease_ends),
         TEST(test_force__leadership_is_handed_over),
         TEST(test_force__a_shared_lock_is_held_by_many),
         TEST(test_force__a_delay_holds_the_lock_back_when_its_session_is_killed),

@@ -473,7 +473,6 @@ static struct opened open_everything(atomic_int *events)
         coord_observe(o.session, "/fork/election", on_leader, NULL, DEADLINE_MS, &o.observer),
         COORD_OK);
     coord_session_options late = COORD_SESSION_OPTIONS_INIT;
-    late.lets_go_late = true;
     CU_ASSERT_EQUAL_FATAL(coord_session_open(o.client, &late, &o.other_session), COORD_OK);
     coord_node *other = open_node(o.other_session, "/fork/other");
     CU_ASSERT_EQUAL(coord_lock_acquire(other, DEADLINE_MS, &o.other_lock), COORD_OK);

@@ -99,8 +99,7 @@ static void test_forms__a_lock_is_adopted_checked_and_revoked(void)
     OK(AWAIT(&f, coord_locks_async, s, "/l", NULL, 0, MS));
     CU_ASSERT_EQUAL(f.count, 1);
     OK(AWAIT(&f, coord_unlock_force_only_async, s, sequencer, MS));
-    CU_ASSERT_EQUAL(AWAIT(&f, coord_check_sequencer_async, s, sequencer, MS),
-                    COORD_ERR_STALE_SEQUENCER);
+    OK(AWAIT(&f, coord_check_sequencer_async, s, sequencer, MS)); /* until the release */
     OK(coord_unlock_async(g.result.lock, MS, future_done, &f));
     CU_ASSERT_EQUAL(future_wait(&f, COORD_OK), COORD_ERR_NOT_HELD);
     coord_node_close(node);

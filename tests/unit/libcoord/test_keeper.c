@@ -533,11 +533,6 @@ static void stop_at_unknown_cell(void *context, coord_error error, const char *d
         coord_keeper_stop(context);
 }
 
-static void start_nothing(void *context, coord_session *session)
-{
-    (void)context, (void)session;
-}
-
 static void test_keeper__mistakes_are_made_known_without_a_session(void)
 {
     coord_client_options o = COORD_CLIENT_OPTIONS_INIT;
@@ -553,11 +548,6 @@ static void test_keeper__mistakes_are_made_known_without_a_session(void)
     CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, 10, &lock), COORD_ERR_UNAVAILABLE);
     coord_keeper_on_retry(keeper, stop_at_unknown_cell, keeper);
     CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, MS, &lock), COORD_ERR_CANCELLED);
-    OK(coord_keeper_close(keeper, MS));
-
-    OK(coord_keeper_open(client, NULL, start_nothing, NULL, &keeper));
-    CU_ASSERT_EQUAL(coord_keeper_lock(keeper, "/a", NULL, MS, &lock), COORD_ERR_INVALID);
-    CU_ASSERT(strstr(coord_error_detail(), "lets_go_late") != NULL && lock == NULL);
     OK(coord_keeper_close(keeper, MS));
 }
 

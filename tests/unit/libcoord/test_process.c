@@ -44,7 +44,6 @@ static bool succeeds(void (*run)(void))
 static void open_both(void)
 {
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.lets_go_late = true;
     CHECK(coord_client_open(cell.endpoints, NULL, &client) == COORD_OK);
     CHECK(coord_session_open(client, &options, &session) == COORD_OK);
 }

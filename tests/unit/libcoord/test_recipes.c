@@ -189,6 +189,11 @@ static void test_recipes__another_limit_is_refused_while_a_permit_is_held(void)
     close_all(client, session);
 }
 
+static bool is_lost(void *lock)
+{
+    return coord_lock_lost(lock);
+}
+
 static void test_recipes__the_permit_of_a_killed_session_passes_on_after_its_delay(void)
 {
     open_both();
@@ -199,12 +204,12 @@ static void test_recipes__the_permit_of_a_killed_session_passes_on_after_its_del
     delayed.delay_ms = 300;
     OK(coord_semaphore_acquire(victim, "/delay", 1, &delayed, MS, &lost));
     start_permit(&next, "/delay", 1);
-    int64_t start_ms = now_ms();
     OK(coord_session_kill(session, coord_session_id(victim), MS));
+    CU_ASSERT(eventually(is_lost, lost, MS));
+    int64_t start_ms = now_ms();
+    (void)coord_unlock(lost, MS);
     OK(future_wait(&next, COORD_OK));
     CU_ASSERT(now_ms() - start_ms >= delayed.delay_ms);
-    CU_ASSERT(coord_lock_lost(lost));
-    (void)coord_unlock(lost, MS);
     (void)coord_session_close(victim, MS);
     OK(coord_unlock(next.result.lock, MS));
     close_all(client, session);
@@ -287,10 +292,10 @@ static void test_recipes__the_loss_of_one_lock_is_the_loss_of_all(void)
     coord_lock *all = NULL, *second = NULL;
     OK(coord_lock_acquire_all(session, paths, 2, NULL, MS, &all));
     OK(coord_unlock_force(session, paths[1], MS));
-    OK(coord_lock_acquire_all(session, paths + 1, 1, NULL, MS, &second));
-    CU_ASSERT(coord_lock_lost(all));
+    CU_ASSERT(eventually(is_lost, all, MS));
     CU_ASSERT_EQUAL(coord_lock_safe_ms(all), 0);
     CU_ASSERT_EQUAL(coord_unlock(all, MS), COORD_ERR_NOT_HELD);
+    OK(coord_lock_acquire_all(session, paths + 1, 1, NULL, MS, &second));
 
     struct future waiter = {0}; /* it loses the first while it waits for the second */
     OK(coord_lock_acquire_all_async(session, paths, 2, NULL, MS, future_done, &waiter));
@@ -312,7 +317,7 @@ static void test_recipes__the_unlock_of_a_revoked_set_waits_for_its_other_locks(
         coord_lock *all = NULL;
         OK(coord_lock_acquire_all(holder, paths, 3, NULL, MS, &all));
         OK(coord_unlock_force(session, paths[round % 3], MS));
-        await_claims("/rest", 2);
+        CU_ASSERT(eventually(is_lost, all, MS));
         CU_ASSERT_EQUAL(coord_unlock(all, MS), COORD_ERR_NOT_HELD);
         CU_ASSERT_EQUAL(claims_count("/rest"), 0);
     }

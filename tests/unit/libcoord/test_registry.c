@@ -58,7 +58,7 @@ static void enrol(void *context, coord_session *session)
     OK(coord_create_async(session, "/kept", "", 0, &ephemeral, MS, future_done, context));
 }
 
-/* With lets_go_late, the cell keeps a killed session until its lease expires. */
+/* The cell keeps a killed session until its lease expires, because it holds a lock. */
 static void test_registry__a_keeper_starts_over_when_the_old_session_is_gone(void)
 {
     coord_client *client = open_client(&cell);
@@ -67,13 +67,15 @@ static void test_registry__a_keeper_starts_over_when_the_old_session_is_gone(voi
     coord_keeper *keeper = NULL;
     coord_stat stat;
     o.ttl_ms = 4000;
-    o.lets_go_late = true;
     OK(coord_keeper_open(client, &o, enrol, &f, &keeper));
     OK(future_wait(&f, COORD_OK));
     uint64_t first = f.result.stat.owner_session;
     OK(coord_keeper_error(keeper));
+    coord_lock *lock = NULL;
+    OK(coord_keeper_lock(keeper, "/kept-lock", NULL, MS, &lock));
     OK(coord_session_kill(s, first, MS));
     OK(future_wait(&f, COORD_OK));
+    CU_ASSERT_EQUAL(coord_unlock(lock, MS), COORD_ERR_EXPIRED);
     OK(coord_keeper_error(keeper));
     CU_ASSERT(f.result.stat.owner_session > first);
     OK(AWAIT(&f, coord_keeper_close_async, keeper, MS));
@@ -208,6 +210,7 @@ static void test_registry__the_present_follows_a_resync(void)
              COORD_WATCH_CHILDREN | COORD_WATCH_PRESENT, on_event, MS));
     CU_ASSERT_EQUAL(v.children, 1);
     callbacks_pause(s);
+    client->dispatch.spare_bytes = WATCH_SPARE_BYTES_MAX; /* as if other watches used it */
     add_children(s, "/flood", 12);
     coord_session_interrupt(s); /* does not stop the library's own read */
     callbacks_resume();

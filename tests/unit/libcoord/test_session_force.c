@@ -26,31 +26,21 @@ static void reattach(void)
     bench_begun(b, ERR_OK);
 }
 
-static void test_session_force__a_revoked_lock_is_told_and_released(void)
-{
-    bench_open(b);
-    bench_revoke(b, HANDLE);
-    CU_ASSERT_EQUAL_FATAL(b->revoked_count, 1);
-    CU_ASSERT_EQUAL(b->revoked[0], HANDLE);
-    CU_ASSERT_EQUAL_FATAL(count(COORD__V1__WRITE__OP_RELEASE), 1);
-    CU_ASSERT_EQUAL(last()->release_handle, HANDLE);
-    bench_answer(b, last()->seq, ERR_OK);
-    CU_ASSERT_EQUAL(b->answers_count, 0); /* nobody asked */
-    bench_release(b);
-}
-
 static void test_session_force__told_again_after_an_attach_it_is_released_once(void)
 {
     bench_open(b);
     bench_revoke(b, HANDLE);
+    bench_let_go(b, HANDLE, FOREVER);
     uint64_t seq = last()->seq;
     bench_down(b);
     bench_clear(b);
     reattach();
     bench_revoke(b, HANDLE);
+    bench_let_go(b, HANDLE, FOREVER);
     CU_ASSERT_EQUAL(count(COORD__V1__WRITE__OP_RELEASE), 1);
     CU_ASSERT_EQUAL(last()->seq, seq);
     bench_revoke(b, HANDLE + 1);
+    bench_let_go(b, HANDLE + 1, FOREVER);
     CU_ASSERT_EQUAL(count(COORD__V1__WRITE__OP_RELEASE), 2);
     bench_release(b);
 }
@@ -65,6 +55,7 @@ static void test_session_force__the_release_does_not_wait_for_a_lease(void)
     bench_clear(b);
     reattach();
     bench_revoke(b, HANDLE);
+    bench_let_go(b, HANDLE, FOREVER);
     CU_ASSERT_EQUAL(client_session_state(b->session), CLIENT_SESSION_JEOPARDY);
     CU_ASSERT_EQUAL(count(COORD__V1__WRITE__OP_RELEASE), 1);
     bench_beat(b, ERR_NOT_HELD);
@@ -144,10 +135,9 @@ static void test_session_force__killed_while_it_closes_it_just_ends(void)
     bench_release(b);
 }
 
-static void test_session_force__who_lets_go_late_is_told_and_releases_by_himself(void)
+static void test_session_force__a_revoked_lock_is_told_and_left_to_the_caller(void)
 {
     bench_open(b);
-    b->session->lets_go_late = true;
     bench_revoke(b, HANDLE);
     CU_ASSERT_EQUAL_FATAL(b->revoked_count, 1);
     CU_ASSERT_EQUAL(b->revoked[0], HANDLE);
@@ -159,10 +149,9 @@ static void test_session_force__who_lets_go_late_is_told_and_releases_by_himself
     bench_release(b);
 }
 
-static void test_session_force__who_lets_go_late_is_heard_in_jeopardy(void)
+static void test_session_force__the_release_of_a_revoked_lock_is_sent_once_in_jeopardy(void)
 {
     bench_open(b);
-    b->session->lets_go_late = true;
     bench_revoke(b, HANDLE);
     for (int ms = 0; ms < BENCH_TTL_MS; ms += CLIENT_SESSION_BEAT_RETRY_MS) {
         bench_wait_ms(b, CLIENT_SESSION_BEAT_RETRY_MS);
@@ -183,10 +172,10 @@ static void test_session_force__who_lets_go_late_is_heard_in_jeopardy(void)
     bench_release(b);
 }
 
-static void test_session_force__who_lets_go_late_is_not_ended_before_his_lease(void)
+static void test_session_force__killed_with_a_lock_it_is_left_to_its_lease(void)
 {
     bench_open(b);
-    b->session->lets_go_late = true;
+    b->holds_locks = true;
     bench_beat(b, ERR_CANCELLED);
     CU_ASSERT_EQUAL(client_session_state(b->session), CLIENT_SESSION_EXPIRED);
     CU_ASSERT_EQUAL(b->states_count, 1);
@@ -227,8 +216,7 @@ static void test_session_force__answers_that_are_not_told_yet_keep_no_release_wa
 
 static void test_session_force__an_unlock_in_jeopardy_that_meets_force_keeps_the_session(void)
 {
-    bench_init_with(
-        b, (struct client_session_config){.grace_ms = BENCH_GRACE_MS, .lets_go_late = true});
+    bench_init_with(b, (struct client_session_config){.grace_ms = BENCH_GRACE_MS});
     bench_attach(b);
     b->now_ns += ms_to_ns(BENCH_TTL_MS);
     bench_down(b);
@@ -248,16 +236,15 @@ static void test_session_force__an_unlock_in_jeopardy_that_meets_force_keeps_the
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
-        TEST(test_session_force__a_revoked_lock_is_told_and_released),
         TEST(test_session_force__told_again_after_an_attach_it_is_released_once),
         TEST(test_session_force__the_release_does_not_wait_for_a_lease),
         TEST(test_session_force__not_held_says_that_the_link_is_alive_and_renews_nothing),
         TEST(test_session_force__killed_it_is_expired_at_once_and_says_so),
         TEST(test_session_force__killed_it_does_not_wait_long_to_say_so),
         TEST(test_session_force__killed_while_it_closes_it_just_ends),
-        TEST(test_session_force__who_lets_go_late_is_told_and_releases_by_himself),
-        TEST(test_session_force__who_lets_go_late_is_heard_in_jeopardy),
-        TEST(test_session_force__who_lets_go_late_is_not_ended_before_his_lease),
+        TEST(test_session_force__a_revoked_lock_is_told_and_left_to_the_caller),
+        TEST(test_session_force__the_release_of_a_revoked_lock_is_sent_once_in_jeopardy),
+        TEST(test_session_force__killed_with_a_lock_it_is_left_to_its_lease),
         TEST(test_session_force__answers_that_are_not_told_yet_keep_no_release_waiting),
         TEST(test_session_force__an_unlock_in_jeopardy_that_meets_force_keeps_the_session),
     };

@@ -173,7 +173,7 @@ static void test_session_limits__timed_out_resends_to_a_full_cell_are_dropped(vo
 static void test_session_limits__queued_writes_precede_the_unlock_of_a_revoked_lock(void)
 {
     enum { WRITES = CLIENT_WINDOW_FIRST + 10, HANDLE = 5 };
-    bench_init_with(b, (struct client_session_config){.lets_go_late = true});
+    bench_init_with(b, (struct client_session_config){0});
     bench_attach(b);
     b->in_order = true;
     for (int i = 0; i < WRITES; i++)
@@ -224,7 +224,7 @@ static void test_session_limits__unlocks_and_cancels_pass_when_all_slots_wait(vo
 static void test_session_limits__an_orphan_release_follows_queued_writes(void)
 {
     enum { WRITES = CLIENT_WINDOW_FIRST + 10, HANDLE = 1 };
-    bench_init_with(b, (struct client_session_config){.lets_go_late = true});
+    bench_init_with(b, (struct client_session_config){0});
     bench_attach(b);
     b->in_order = true;
     for (int i = 0; i < WRITES; i++)

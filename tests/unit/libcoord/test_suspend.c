@@ -76,7 +76,6 @@ static void test_suspend__a_grant_revoked_in_jeopardy_does_not_cost_the_session(
     coord_session_options o = COORD_SESSION_OPTIONS_INIT;
     coord_session *s = NULL;
     coord_lock *lock = NULL;
-    o.lets_go_late = true;
     CU_ASSERT_EQUAL_FATAL(coord_session_open(client, &o, &s), COORD_OK);
     coord_node *node = open_node(s, "/revoked");
     revoker = open_session(client);

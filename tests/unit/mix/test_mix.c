@@ -122,7 +122,6 @@ static void open_sessions(struct mix *m)
         o.callback = on_state;
         o.context = &m->ended[i];
         o.deadline_ms = CALL_MS;
-        o.lets_go_late = (m->trouble & TROUBLE_FORCE) != 0 && i % 4 >= 2;
         if ((m->trouble & TROUBLE_CUT) != 0)
             o.ttl_ms = SHORT_LEASE_MS;
         CU_ASSERT_EQUAL_FATAL(coord_session_open(m->clients[i % 2], &o, &m->sessions[i]), COORD_OK);

@@ -1,0 +1,171 @@
+#!/usr/bin/python3
+"""A Python lock does not pass on while its holder may still work: after force, a close, or a returned future."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import itertools
+import multiprocessing.pool
+import threading
+from unittest import mock
+
+from support import cell, package
+import coord
+import coord.aio
+
+WAIT_S = cell.deadline(10)
+YEAR_S = 365 * 86400
+
+
+class Scene(package.Connected):
+    def setUp(self):
+        super().setUp()
+        self.path = "/" + self._testMethodName
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(2))
+
+    def assert_held(self):
+        self.assertFalse(self.c.lock(self.path).acquire(timeout=0.2))
+
+    def assert_passes_on(self):
+        self.c.lock(self.path).grant(WAIT_S).release()
+
+
+class Force(Scene):
+    def test_a_forced_lock_passes_on_at_its_release(self):
+        for kills, has_block in itertools.product((False, True), repeat=2):
+            with self.subTest(kills=kills, has_block=has_block):
+                holder = self.connect(ttl=60)
+                grant = holder.lock(self.path).grant()
+                with self.assertRaises(coord.LockLost), grant if has_block else contextlib.nullcontext():
+                    force = ("session", "kill", str(holder.session_id)) if kills else ("unlock", "--force", self.path)
+                    self.cell.ctl(*force, "--wait", "0s")
+                    if kills:  # a new stream makes the session hear of it
+                        self.cell.kill_all()
+                        self.cell.start()
+                    self.assertTrue(grant.lost.wait(3 * WAIT_S))
+                    self.assert_held()
+                    grant.check() if has_block else grant.release()
+                self.assert_passes_on()
+
+    def test_a_grant_without_a_block_is_released_when_its_safe_time_ends(self):
+        holder = self.connect(ttl=2)
+        grant = holder.lock(self.path).grant()
+        with self.silence():
+            self.assertTrue(grant.lost.wait(WAIT_S))
+            self.assertEqual(holder._connection.grants, set())  # the session may yet survive
+
+
+class Close(Scene):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch("coord._connection.BLOCKS_S", 0.1))
+
+    def test_the_grant_of_another_thread_lasts_until_its_release_or_the_threads_end(self):
+        for take, releases in itertools.product((coord.Lock.acquire, coord.Lock.grant), (False, True)):
+            holder, has_it, goes_on = self.connect(ttl=60), threading.Event(), threading.Event()
+            lock = holder.lock(self.path)
+            self.addCleanup(goes_on.set)
+
+            def work():
+                grant = take(lock)
+                has_it.set()
+                goes_on.wait()
+                if releases:
+                    with contextlib.suppress(coord.LockLost):
+                        (lock if grant is True else grant).release()
+
+            self.pool.submit(work) if releases else threading.Thread(target=work).start()
+            self.assertTrue(has_it.wait(WAIT_S))
+            holder.close()
+            self.assert_held()
+            goes_on.set()
+            self.assert_passes_on()
+
+    def test_the_grant_of_another_task_lasts_until_the_tasks_end(self):
+        async def main(take):
+            async with coord.aio.connect(self.cell.endpoints, ttl=60) as holder:
+                has_it = asyncio.Event()
+
+                async def work():
+                    await asyncio.wait_for(take(holder.lock(self.path)), WAIT_S)
+                    has_it.set()
+                    await asyncio.Event().wait()
+
+                task = asyncio.create_task(work())
+                await has_it.wait()
+            self.assert_held()
+            task.cancel()
+            await asyncio.wait([task])
+            self.assert_passes_on()
+
+        for take in coord.aio.Lock.acquire, coord.aio.Lock.grant:
+            asyncio.run(main(take))
+
+    def test_the_callers_own_grant_ends_at_once(self):
+        holder = self.connect(ttl=60)
+        holder.lock(self.path).acquire()
+        holder.close()
+        self.assert_passes_on()
+
+
+class Futures(Scene):
+    def calls(self, c):
+        yield lambda work: c.lock(self.path)(work)()
+        yield lambda work: c.lead(self.path, "", lambda _: work())
+        yield lambda work: c.once(self.path, YEAR_S, lambda _: work())
+
+    def fail_now(self):
+        raise OSError("the mail server is down")
+
+    def step(self, ended):
+        self.assert_held()
+        ended.append(True)
+
+    def test_the_work_ends_with_its_last_future(self):
+        others = self.enterContext(multiprocessing.pool.ThreadPool(1))
+        shapes = (
+            lambda ended: self.pool.submit(lambda: (self.step(ended), self.fail_now())),
+            lambda ended: [self.pool.submit(self.fail_now), {others.apply_async(self.step, [ended]): "a key"}],
+        )
+        for call, shape in itertools.product(self.calls(self.connect()), shapes):
+            ended = []
+            self.assertRaisesRegex(OSError, "mail server", call, lambda: shape(ended))
+            self.assertTrue(ended)
+        for is_due in True, False:
+            self.assertEqual(self.c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)), is_due)
+
+    def test_async_work_ends_with_its_last_future(self):
+        async def work():
+            return [self.pool.submit(self.fail_now), asyncio.create_task(asyncio.to_thread(self.step, ended))]
+
+        async def main():
+            async with coord.aio.connect(self.cell.endpoints) as c:
+                for call in self.calls(c):
+                    with self.assertRaisesRegex(OSError, "mail server"):
+                        await call(work)
+                    self.assertTrue(ended.pop())
+                self.assertTrue(await c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)))
+
+        ended = []
+        asyncio.run(main())
+
+    def test_a_loss_cancels_the_returned_tasks_before_the_release(self):
+        async def part():
+            try:
+                self.revoke(self.path)
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.to_thread(self.step, ended)
+
+        async def main():
+            async with coord.aio.connect(self.cell.endpoints, ttl=60) as c:
+                with self.assertRaises(coord.LockLost):
+                    await c.once(self.path, YEAR_S, lambda _: [asyncio.create_task(part())])
+                self.assertTrue(ended)
+
+        ended = []
+        asyncio.run(main())
+
+
+if __name__ == "__main__":
+    cell.main()
