@@ -273,7 +273,7 @@ static void lock_taken(void *context, coord_session *session, const coord_loss *
     signals_wake();
 }
 
-static coord_error open_session(struct cell *cell, bool holding)
+static coord_error open_session(struct cell *cell)
 {
     if (cell->is_sessionless)
         cell_end_session(cell);
@@ -286,7 +286,6 @@ static coord_error open_session(struct cell *cell, bool holding)
     options.callback = session_changed;
     options.context = cell;
     options.on_loss = lock_taken;
-    options.lets_go_late = holding;
     options.flags = cell->witnessed ? COORD_WITNESS | COORD_IGNORE_SUBPROCESSES : 0;
     error = coord_session_open(cell->client, &options, &cell->session);
     if (error != COORD_ERR_UNSUPPORTED || !cell->witnessed)
@@ -297,7 +296,7 @@ static coord_error open_session(struct cell *cell, bool holding)
 
 coord_error cell_try_session(struct cell *cell)
 {
-    return open_session(cell, false);
+    return open_session(cell);
 }
 
 /* An address may be wrong, or the cell about to start: we cannot know, but a person may. */
@@ -337,7 +336,7 @@ static void patience_ends(struct patience *p)
     sem_destroy(&p->over);
 }
 
-enum need { NEED_SESSION, NEED_HOLDING_SESSION, NEED_SESSION_OR_NONE, NEED_READER };
+enum need { NEED_SESSION, NEED_SESSION_OR_NONE, NEED_READER };
 
 /* A Byzantine cell serves only sessions. */
 static coord_error open_reader(struct cell *cell)
@@ -346,7 +345,7 @@ static coord_error open_reader(struct cell *cell)
     if (error != COORD_OK || cell->session != NULL)
         return error;
     cell->is_sessionless = coord_sessionless_open(cell->client, &cell->session) == COORD_OK;
-    return cell->is_sessionless ? COORD_OK : open_session(cell, false);
+    return cell->is_sessionless ? COORD_OK : open_session(cell);
 }
 
 /* To find the cell and a leader may take until the deadline. Who is told to end meanwhile
@@ -359,8 +358,7 @@ static int need_session(struct cell *cell, enum need need, int told_to_end)
     signals_end_with(told_to_end);
     struct patience patience;
     bool begun = patience_begins(&patience, cell);
-    coord_error error =
-        need == NEED_READER ? open_reader(cell) : open_session(cell, need == NEED_HOLDING_SESSION);
+    coord_error error = need == NEED_READER ? open_reader(cell) : open_session(cell);
     if (error == COORD_ERR_QUOTA && need == NEED_SESSION_OR_NONE)
         error = reader_open(cell->client, cell->deadline_ms, &cell->session);
     int code = error == COORD_OK ? EXIT_DONE : cell_refused(cell, "", error);
@@ -412,25 +410,7 @@ int cell_need_session_to_follow(struct cell *cell)
 int cell_need_holding_session(struct cell *cell, bool witnessed)
 {
     cell->witnessed = witnessed;
-    return need_session(cell, NEED_HOLDING_SESSION, EXIT_NOT_ACQUIRED);
-}
-
-void cell_end_killed(struct cell *cell)
-{
-    uint8_t secret[COORD_SECRET_BYTES];
-    coord_session *again;
-    coord_session_options options = COORD_SESSION_OPTIONS_INIT;
-    options.deadline_ms = CLOSE_MS_MAX;
-    uint64_t id = coord_session_id(cell->session);
-    coord_session_secret(cell->session, secret);
-    (void)coord_session_close(cell->session, 0); /* a client has a session once */
-    cell->session = NULL;
-    /* The library is told once more that it is killed, and now agrees at once. If its
-     * agreement is lost on the way, as we go on and end, the second try finds out. */
-    for (int tries = 0; tries < 2; tries++) {
-        if (coord_session_attach(cell->client, &options, id, secret, &again) == COORD_OK)
-            (void)coord_session_close(again, CLOSE_MS_MAX);
-    }
+    return need_session(cell, NEED_SESSION, EXIT_NOT_ACQUIRED);
 }
 
 int unreadable_finish(struct tree *nodes, int code)

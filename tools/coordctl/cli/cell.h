@@ -56,7 +56,7 @@ int cell_need_session(struct cell *cell);
 int cell_need_session_or_none(struct cell *cell);
 /* As cell_need_session, for what goes on until it is told to end, and is done then. */
 int cell_need_session_to_follow(struct cell *cell);
-/* The same; what is taken from it by force is ours to let go. */
+/* The same, for a lock. */
 int cell_need_holding_session(struct cell *cell, bool witnessed);
 /* Opens a session if there is none, and prints no error. */
 coord_error cell_try_session(struct cell *cell);
@@ -64,8 +64,6 @@ coord_error cell_try_session(struct cell *cell);
 void cell_end_session(struct cell *cell);
 /* The same, but it waits so long for the cell to confirm the end. */
 void cell_end_session_within(struct cell *cell, int64_t patience_ms);
-/* Of such a session that was killed: it need not live until its lease ends. */
-void cell_end_killed(struct cell *cell);
 
 /* Say on standard error what went wrong with `subject` (a path, say); the exit
  * code that the error means. */
