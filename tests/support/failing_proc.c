@@ -1,11 +1,14 @@
 /* failing_proc.c - a library to preload. With COORD_FAILING_PROC=children the kernel lists no
  * children. With COORD_FAILING_PROC=stalled, the files of a process that can wait for its locks
  * never answer. With `missed`, the file that the link COORD_FAILING_LINK names is missing. With
- * `status`, a pidfd does not tell how its process has ended, as before Linux 6.15. */
+ * `status`, a pidfd does not tell how its process has ended, as before Linux 6.15. With
+ * `eager`, a descriptor that gets O_ASYNC signals its owner at once, as under gVisor. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -47,4 +50,17 @@ __attribute__((visibility("default"))) int ioctl(int fd, unsigned long request, 
         return (int)syscall(SYS_ioctl, fd, request, argument);
     errno = ENOTTY;
     return -1;
+}
+
+__attribute__((visibility("default"))) int fcntl(int fd, int command, ...)
+{
+    va_list rest;
+    va_start(rest, command);
+    long argument = va_arg(rest, long);
+    va_end(rest);
+    __typeof__(fcntl) *next = __extension__(__typeof__(fcntl) *) dlsym(RTLD_NEXT, "fcntl");
+    if (command == F_SETFL && (argument & O_ASYNC) != 0 && fails("eager", "", "") &&
+        (next(fd, F_GETFL) & O_ASYNC) == 0 && next(fd, F_GETOWN) != 0)
+        kill(next(fd, F_GETOWN), next(fd, F_GETSIG));
+    return next(fd, command, argument);
 }

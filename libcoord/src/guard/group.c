@@ -59,9 +59,11 @@ bool group_tie_to_us(struct group_ties *ties, pid_t group, int signal_number)
     t->group = group;
     bool ok = true;
     for (int i = 0; ok && i < 2; i++)
-        ok = fcntl(t->ends[i], F_SETOWN, -group) == 0 &&
-             fcntl(t->ends[i], F_SETSIG, signal_number) == 0 &&
+        ok = fcntl(t->ends[i], F_SETSIG, signal_number) == 0 &&
              fcntl(t->ends[i], F_SETFL, O_ASYNC) == 0;
+    /* The owner comes last, because gVisor signals it at once when a ready pipe gets O_ASYNC. */
+    for (int i = 0; ok && i < 2; i++)
+        ok = fcntl(t->ends[i], F_SETOWN, -group) == 0;
     return ok;
 }
 
@@ -70,8 +72,10 @@ void group_untie(struct group_ties *ties, pid_t group)
     for (struct group_tie *t = ties->list; t < ties->list + ties->count; t++) {
         if (t->group != group && group != GROUP_ALL)
             continue;
-        (void)fcntl(t->ends[0], F_SETFL, 0);
-        (void)fcntl(t->ends[1], F_SETFL, 0);
+        for (int i = 0; i < 2; i++) {
+            (void)fcntl(t->ends[i], F_SETFL, 0);
+            (void)fcntl(t->ends[i], F_SETOWN, 0); /* the next tie must not arm it again */
+        }
         t->group = 0;
     }
 }
