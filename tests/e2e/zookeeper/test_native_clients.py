@@ -39,6 +39,16 @@ class Native(unittest.TestCase):
         self.assertNotIn("zookeeper", own.json("stat", "--stale", "/zk/private"))
         self.assertNotIn("zookeeper", own.json("stat", "/"))
 
+    def test_a_watch_with_a_command_goes_on_after_a_long_name(self):
+        for option in "-r", "--children":
+            self.client.create(top := "/providers" + option)
+            with own.begin("watch", option, "--value", "/zk" + top, "--exec", 'echo "$COORD_EVENT_PATH"') as watch:
+                watch.line()
+                self.client.create(f"{top}/{'n' * 300}")
+                self.client.create(f"{top}/next")
+                cell.until(lambda: "/next" in watch.said() or watch.process.poll() is not None, 20, "the next node")
+                self.assertIn("/next", watch.said(), watch.complained())
+
     def test_a_lock_is_refused(self):
         self.client.create("/lock")
         done = own.ctl("lock", "/zk/lock", "--", "true")

@@ -74,12 +74,14 @@ static void print_line(const struct record *r)
 }
 
 /* CMD cannot be given the node's state. follow() notices if the session has expired, or if the
- * watched node itself is unreadable. */
+ * watched node itself is unreadable. A ZooKeeper client can create a name that is invalid in a
+ * read. */
 static int leave_out(const struct record *r, coord_error error)
 {
     text_message("%s: CMD is not run for the %s event of revision %" PRIu64 ": %s", r->path,
                  kind_word(r, r->exists), r->revision, coord_error_text(error));
-    bool goes_on = error == COORD_ERR_PERMISSION || error == COORD_ERR_EXPIRED;
+    bool goes_on =
+        error == COORD_ERR_PERMISSION || error == COORD_ERR_EXPIRED || error == COORD_ERR_INVALID;
     return goes_on ? EXIT_DONE : cell_exit_code(error);
 }
 
