@@ -14,6 +14,7 @@
 #include "libcoord/base/lookalike.h"
 #include "libcoord/system/ending.h"
 #include "tools/common/liars.h"
+#include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
@@ -24,7 +25,23 @@
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/cli/usage.h"
 #include "tools/coordctl/commands/health/runner.h"
+#include "tools/coordctl/shell/process.h"
 #include "tools/coordctl/shell/shell.h"
+
+/* For the commands that we run, which may change their directory. A folder that has no absolute
+ * path stays relative, and its error then names it as it was given. */
+static void anchor_tls_folder(void)
+{
+    const char *folder = getenv("COORD_TLS");
+    char *here = folder != NULL && folder[0] != '\0' && folder[0] != '/' ? getcwd(NULL, 0) : NULL;
+    if (here == NULL)
+        return;
+    char *absolute = memory_join(here, "/", folder); /* links stay, because a renewal moves them */
+    if (access(absolute, X_OK) == 0 && setenv("COORD_TLS", absolute, 1) != 0)
+        abort();
+    free(absolute);
+    free(here);
+}
 
 static int locate_cell(const struct command *c, struct arguments *a)
 {
@@ -60,12 +77,15 @@ static int locate_cell(const struct command *c, struct arguments *a)
     if (a->tls_dir != NULL && a->tls_dir[0] == '\0')
         return usage_error(c, "--tls-dir is empty");
     /* For the library, and for the commands that we run. */
-    if ((a->tls_dir != NULL && setenv("COORD_TLS", a->tls_dir, 1) != 0) ||
+    if ((is_given && setenv("COORD_ENDPOINTS", a->endpoints, 1) != 0) ||
+        (a->tls_dir != NULL && setenv("COORD_TLS", a->tls_dir, 1) != 0) ||
         (a->server_name != NULL && setenv("COORD_SERVER_NAME", a->server_name, 1) != 0))
         abort();
     const char *folder = getenv("COORD_TLS");
     if (a->server_name != NULL && (folder == NULL || folder[0] == '\0'))
         return usage_error(c, "--tls-server-name needs --tls-dir or COORD_TLS");
+    if (c == NULL || strcmp(c->name, "shell") == 0 || a->child != NULL || a->runs_command)
+        anchor_tls_folder();
     return EXIT_DONE;
 }
 
@@ -127,6 +147,9 @@ static int run(const struct command *c, struct arguments *a)
         code = EXIT_REFUSED;
     }
     cell_release(&cell);
+    if (signals_are_held())
+        signals_pass_on_interrupt(a->child != NULL && code != EXIT_NOT_ACQUIRED &&
+                                  code != EXIT_SIGNAL_BASE + SIGINT);
     return code;
 }
 

@@ -21,7 +21,7 @@ COMMANDS = {
     "hold": ': >"$HERE/holds"; exec sleep 100',
 }
 
-STAYS, ENDS = "stays", "ends"
+STAYS, ENDS, AWAITED = "stays", "ends", "keeps the lock until it ends"
 
 
 class Idiom(NamedTuple):
@@ -89,12 +89,20 @@ TABLE = [
     Idiom(STAYS, "setsid server & up; exit 255", 255),
 
     # The server has no session of its own.
-    Idiom(ENDS, "server & up"),
-    Idiom(ENDS, "nohup server >log 2>&1 & up"),
-    Idiom(ENDS, "(server &); up"),
-    Idiom(ENDS, "cd . && server & up"),
-    Idiom(ENDS, "server & disown; up"),
-    Idiom(ENDS, "timeout 60 server & up"),
+    Idiom(AWAITED, "server & up"),
+    Idiom(AWAITED, "nohup server >log 2>&1 & up"),
+    Idiom(AWAITED, "(server &); up"),
+    Idiom(AWAITED, "cd . && server & up"),
+    Idiom(AWAITED, "server & disown; up"),
+    Idiom(AWAITED, "timeout 60 server & up"),
+    Idiom(AWAITED, "echo | tee >(server); up", in_dash="echo | server & up"),
+    Idiom(ENDS, "server & up; exit 1", 1),
+    Idiom(ENDS, "trap 'exit 0' TERM; server & up; hold", told=signal.SIGTERM),
+
+    # A filter reads the daemon's output.
+    Idiom(STAYS, "setsid server | cat | cat >log & up"),
+    Idiom(STAYS, "exec > >(tee log); ctl start", in_dash="ctl start | tee log & up"),
+    Idiom(STAYS, "(setsid server 5>&1 >log &) | cat & up"),  # as ssh's ControlPersist does with a ProxyCommand
 
     # A crash or a signal makes an orphan.
     Idiom(ENDS, "exec crash KILL", 137),
@@ -131,6 +139,7 @@ TABLE = [
     Idiom(STAYS, "trap : HUP; nohup master >log & up; hold; true", told=signal.SIGHUP),
 
     # The strict form.
+    Idiom(ENDS, "server & up", options=("--no-daemons",)),
     Idiom(ENDS, "ctl start", options=("--no-daemons",)),
     Idiom(ENDS, "setsid --fork server; up", options=("--no-daemons",)),
     Idiom(ENDS, "cd . && setsid server & up", options=("--no-daemons",)),

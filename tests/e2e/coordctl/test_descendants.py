@@ -107,7 +107,7 @@ class Commands(WithCommand):
         self.assert_next_is_alone()
 
     def test_a_daemon_has_time_to_leave_after_the_commands_exit(self):
-        self.begin("sleep 100 & echo pid $!; read")
+        self.begin("sleep 100 & echo pid $!; read; exit 1")
         began = time.monotonic()
         self.tell(self.holder, "")
         cell.until(lambda: not cell.is_alive(self.work), 20, "the work is dead")

@@ -25,7 +25,7 @@ class Ending(WithCell):
 
     def test_who_waits_is_granted_after_what_was_left(self):
         trace = os.path.join(self.cell.top, "left2")
-        script = '"$0" -c "$1" left-deaf 60 "$2" & while ! [ -e "$2.go" ]; do sleep 0.02; done'
+        script = '"$0" -c "$1" left-deaf 60 "$2" & while ! [ -e "$2.go" ]; do sleep 0.02; done; exit 5'
         with self.cell.begin("lock", "/left2", "--", "sh", "-c", script, sys.executable, WORKER,
                              trace) as first:
             cell.until(lambda: os.path.exists(trace) and os.path.getsize(trace), 15, "it runs")
@@ -37,7 +37,7 @@ class Ending(WithCell):
                     pass
                 grant_ns = int(second.line())
                 self.assertEqual(second.wait(), 0)
-            self.assertEqual(first.wait(), 0)
+            self.assertEqual(first.wait(), 5)
         with open(trace, encoding="ascii") as file:
             self.assertLess(int(file.read().split()[-1]), grant_ns)
 

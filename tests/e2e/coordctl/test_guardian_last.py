@@ -52,12 +52,12 @@ class Last(WithCell):
         """CMD ends; of its group a helper is left, which dies, but whose parent has left the
         group and does not ask how it ended."""
         with self.cell.begin("lock", "/last/zombie", "--", "sh", "-c",
-                             '"$0" -c "$1" & cat', sys.executable, DAEMON,
+                             '"$0" -c "$1" & cat; exit 5', sys.executable, DAEMON,
                              stdin=subprocess.PIPE) as running:
             daemon, helper = (int(word) for word in running.line(0).split())
             self.addCleanup(os.kill, daemon, signal.SIGKILL)
             running.process.stdin.close()
-            self.assertEqual(running.wait(10), 0)
+            self.assertEqual(running.wait(10), 5)
             self.assertEqual(cell.state_of(helper), "Z")
         self.cell.ok("lock", "--try", "/last/zombie", "--", "true")
 

@@ -211,67 +211,61 @@ class Scripts(Base):
         self.assertEqual(self.script("put /here <<END\n END\nEND;\nEND\n").returncode, 0)
         self.assertEqual(self.own.ok("get", "/here", "-o", "raw"), " END\nEND;\n")
 
-    def start_filter(self, lock: str, *options: str) -> tuple[subprocess.Popen[bytes], int]:
-        """Returns a script that holds the lock, and the pid of a grandchild of its filter."""
-        pid = self.top / lock
-        (self.top / "work").write_text(f"sleep 600 & echo $! > new; mv new {lock}; wait\n")
-        (self.top / "s").write_text(f"lock {lock}\npwd | sh work; touch went-on\n")
-        while not pid.exists():  # a short lease may lapse first
-            script = cell.spawn([cell.COORDCTL, *PATIENT, *options, "-f", "s"], cwd=self.top,
-                                env=self.own.environment(), stdout=subprocess.DEVNULL,
-                                stderr=subprocess.DEVNULL)
-            self.addCleanup(script.wait)
-            self.addCleanup(script.kill)
-            cell.until(lambda: pid.exists() or script.poll(), 60, "the filter runs")
-            self.assertIn(script.poll(), (None, 75, 76))
-        return script, int(pid.read_text())
+    def test_a_script_starts_no_program_under_its_lock(self):
+        programs = ("pwd | touch ran", "lock /inner -- touch ran", "lock /inner -- touch ran &", "edit /outer",
+                    "register /instance here -- touch ran", "register /instance here --check 'touch ran' &",
+                    "watch /outer --exec 'touch ran' > ran", "watch /outer --once --render f --check 'touch ran'")
+        for text in (*(f"lock /outer\n{line}\n" for line in programs), "lock /outer | touch ran\n",
+                     "elect /outer --value me\npwd | touch ran\n"):
+            done = self.script(text)
+            self.assertEqual((done.returncode, "lock PATH -- CMD" in done.stderr), (2, True), text)
+            self.assertFalse((self.top / "ran").exists(), text)
+        done = self.script("pwd | cat\nlock /outer > f\nunlock /outer\nlock /outer /inner -- echo ran\n"
+                           "lock --keep 1s /kept | wc -l\n")
+        self.assertEqual((done.returncode, done.stdout), (0, "/\nran\n1\n"), done.stderr)
 
     def check_stopped(self, script: subprocess.Popen[bytes], pid: int, code: int) -> None:
         self.addCleanup(lambda: None if has_ended(pid) else os.kill(pid, signal.SIGKILL))
         self.assertEqual(script.wait(30), code)  # less than the grace period
-        cell.until(lambda: has_ended(pid), 30, "the filter's processes have ended")
+        cell.until(lambda: has_ended(pid), 30, "the script's processes have ended")
         self.assertFalse((self.top / "went-on").exists())
 
+    def start_job(self, text: str, ttl: str = "2s") -> tuple[subprocess.Popen[bytes], int]:
+        """Runs a script with a short lease. Returns it once it has one child process and the file
+        `ready` has content, and the pid of that child."""
+        ready = self.top / "ready"
+        self.own.ok("put", "/job", "content")
+        (self.top / "s").write_text(text)
+        while True:  # the lease may lapse first
+            ready.unlink(missing_ok=True)
+            with open(self.top / "log", "wb") as log:
+                script = cell.spawn([cell.COORDCTL, *PATIENT, "--ttl", ttl, "-f", "s"], cwd=self.top,
+                                    env=self.own.environment(), stdout=subprocess.DEVNULL, stderr=log)
+            self.addCleanup(script.wait)
+            self.addCleanup(script.terminate)
+            cell.until(lambda: ready.exists() and ready.read_text() or script.poll(), 60, "the job runs")
+            started = children(script.pid) if script.poll() is None else []
+            if started:
+                return script, started[0]
+            self.assertIn(script.wait(), (75, 76))
+
     def test_a_filter_ends_with_its_script(self):
-        script, pid = self.start_filter("forced")
-        self.own.ok("unlock", "--force", "/forced")
-        self.check_stopped(script, pid, 76)
-        script, pid = self.start_filter("terminated")
+        (self.top / "work").write_text("sleep 600 & echo $! > ready; wait\n")
+        script, _ = self.start_job("pwd | sh work; touch went-on\n", "60s")
         script.terminate()
-        self.check_stopped(script, pid, 128 + signal.SIGTERM)
+        self.check_stopped(script, int((self.top / "ready").read_text()), 128 + signal.SIGTERM)
 
     def test_jeopardy_stops_a_process_under_a_lock(self):
-        script, pid = self.start_filter("doubtful", "--ttl", "2s")
+        script, pid = self.start_job("lock /doubtful\nwatch /job --ttl 60s --render ready\n")
         self.addCleanup(self.own.wait_ready)
         self.addCleanup(self.own.server(1).resume)
         self.own.server(1).pause()
         self.check_stopped(script, pid, 76)
 
-    def start_job(self, text: str) -> tuple[subprocess.Popen[bytes], int]:
-        """Runs a script with a short lease. Returns it once it has run `sh work` and made the
-        file `ready`, and the pid of that sh."""
-        pid, ready = self.top / "pid", self.top / "ready"
-        (self.top / "work").write_text("echo $$ > new; mv new pid; exec sleep 600\n")
-        (self.top / "s").write_text(text)
-        while True:  # the lease may lapse first
-            pid.unlink(missing_ok=True)
-            ready.unlink(missing_ok=True)
-            with open(self.top / "log", "wb") as log:
-                script = cell.spawn([cell.COORDCTL, *PATIENT, "--ttl", "2s", "-f", "s"], cwd=self.top,
-                                    env=self.own.environment(), stdout=subprocess.DEVNULL, stderr=log)
-            self.addCleanup(script.wait)
-            self.addCleanup(script.terminate)
-            cell.until(lambda: pid.exists() and ready.exists() or script.poll(), 60, "the job runs")
-            if script.poll() is None:
-                return script, int(pid.read_text())
-            self.assertIn(script.poll(), (75, 76))
-
     def test_jeopardy_stops_a_job_under_a_lock(self):
         self.own.ok("lock", "--keep", "1h", "/taken")
         for number, last in enumerate(("wait", "lock /taken")):  # the second waits in a call
-            script, pid = self.start_job(f"lock /outer{number}\n"
-                                         f"watch /job --ttl 60s --exec 'exec sh work' &\n"
-                                         f"pwd > ready\n{last}\n")
+            script, pid = self.start_job(f"lock /outer{number}\nwatch /job --ttl 60s --render ready &\n{last}\n")
             self.own.server(1).pause()
             try:
                 self.check_stopped(script, pid, 76)
@@ -280,14 +274,13 @@ class Scripts(Base):
                 self.own.wait_ready()
 
     def test_jeopardy_stops_a_job_while_the_script_waits_in_an_unlock(self):
-        script, pid = self.start_job("lock /first\nlock /second\n"
-                                     "watch /job --ttl 60s --exec 'exec sh work' &\n"
-                                     "pwd | touch ready; until [ -e go ]; do sleep 0.05; done\n"
-                                     "unlock /second\nwait\n")
+        os.mkfifo(self.top / "go")
+        script, pid = self.start_job("lock /first\nlock /second\nwatch /job --ttl 60s --render ready &\n"
+                                     "pwd < go\nunlock /second\nwait\n")
         self.own.server(1).pause()
         try:
             paused = time.monotonic()
-            (self.top / "go").touch()
+            self.addCleanup(os.close, os.open(self.top / "go", os.O_RDWR))
             cell.until(lambda: has_ended(pid), 30, "the job has ended")
             self.assertLess(time.monotonic() - paused, 40)  # the grace period is 45 s
         finally:
@@ -296,15 +289,11 @@ class Scripts(Base):
         self.check_stopped(script, pid, 76)
 
     def test_jeopardy_spares_a_script_whose_job_has_ended(self):
-        (self.top / "brief").write_text("sh work & until [ -e go ]; do sleep 0.05; done\n")
         said = (self.top / "log").read_text
         while True:  # the lease may lapse first
-            (self.top / "go").unlink(missing_ok=True)
-            script, _ = self.start_job("lock /long\nlock /brief --ttl 60s -- sh brief &\n"
-                                       "watch /long > ready\n")
-            (self.top / "go").touch()
-            cell.until(lambda s=script: s.poll() or all(map(has_ended, children(s.pid))),  # type: ignore[misc]
-                       60, "the job has ended")
+            script, pid = self.start_job("lock /long\nwatch /job --ttl 60s --render ready &\nwatch /long\n")
+            os.kill(pid, signal.SIGTERM)
+            cell.until(lambda p=pid: has_ended(p), 60, "the job has ended")  # type: ignore[misc]
             if "jeopardy" not in said():
                 break
             script.terminate()
@@ -316,12 +305,12 @@ class Scripts(Base):
         cell.stays(lambda: "stopping the jobs" not in said(), 1, "the script goes on")
 
     def test_jeopardy_spares_a_job_from_before_the_lock(self):
-        script, pid = self.start_job("watch /job --ttl 60s --exec 'exec sh work' &\n"
+        script, pid = self.start_job("watch /job --ttl 60s --exec 'exec sleep 600' &\n"
                                      "lock /later\npwd > ready\nwait\n")
         self.addCleanup(self.own.wait_ready)
         self.addCleanup(self.own.server(1).resume)
         self.own.server(1).pause()
-        cell.stays(lambda: script.poll() is None and Path(f"/proc/{pid}").exists(), 3, "it runs")
+        cell.stays(lambda: script.poll() is None and not has_ended(pid), 3, "it runs")
 
     def test_a_slow_job_does_not_delay_the_end_of_the_others(self):
         (self.top / "slow").write_text("trap '' TERM; touch deaf\n"
@@ -345,12 +334,12 @@ class Scripts(Base):
         self.assertFalse(log.exists())
 
     def test_the_loss_of_a_lock_stops_a_script(self):
-        (self.top / "s").write_text("lock /guard\nlock /inner -- sleep 600\nput /unguarded 1\n")
+        (self.top / "s").write_text("lock /guard\nlock /inner\nsleep 10m\nput /unguarded 1\n")
         with self.own.begin(*PATIENT, "-f", str(self.top / "s")) as script:
             cell.until(lambda: "/inner" in self.own.ok("locks"), 60, "the command runs")
             self.own.ok("unlock", "--force", "/guard")
             self.assertEqual(script.wait(), 76)
-            self.assertRegex(script.complained(), "(?s)/guard: lock lost.*s: line 2: ")
+            self.assertRegex(script.complained(), "(?s)/guard: lock lost.*s: line [23]: ")
         self.assertEqual(self.own.ctl("get", "/unguarded").returncode, 1)
 
 

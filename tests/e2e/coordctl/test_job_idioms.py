@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support import cell
 from support.processes import children, state_of
-from idioms import COMMANDS, ENDS, STAYS, TABLE
+from idioms import AWAITED, COMMANDS, ENDS, STAYS, TABLE
 from lock_holders import KERNEL_TELLS, LONG, failing
 
 SIDE_BY_SIDE = 8
@@ -76,6 +76,11 @@ class Idioms:
             fcntl.flock(gate, fcntl.LOCK_UN)
             if idiom.told and not idiom.starts_in_trap:
                 tell()
+            if idiom.fate == AWAITED:
+                cell.until(lambda: "waiting for process" in holder.complained(), 20, "coordctl waits")
+                self.assertTrue(cell.is_alive(server) and self.cell.lock("/" + here.name)["holders"])
+                signal.pidfd_send_signal(handle, signal.SIGTERM)
+                return AWAITED, holder.wait()
             code = holder.wait()
             return fate_of(server, handle), code
 

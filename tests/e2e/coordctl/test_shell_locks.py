@@ -151,7 +151,7 @@ class ShellLocks(unittest.TestCase):
         self.assertEqual(self.holders("/tell"), [])
 
     def test_what_the_command_left_behind_ends_before_the_release(self):
-        said = self.cell.ok("lock", "/left", "--", "sh", "-c", "sleep 300 >/dev/null & echo $!")
+        said = self.cell.ctl("lock", "/left", "--", "sh", "-c", "sleep 300 >/dev/null & echo $!; exit 1").stdout
         self.assertFalse(cell.is_alive(int(said)))
 
     def test_a_killed_shell_takes_its_command_along_and_the_lock_passes_on(self):

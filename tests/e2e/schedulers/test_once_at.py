@@ -2,6 +2,7 @@
 """`coordctl lock --once-at` runs each tick of a cron schedule once, also among replicas that fail."""
 
 import itertools
+import json
 import re
 import signal
 import socket
@@ -10,6 +11,8 @@ from zoneinfo import ZoneInfo
 
 from support import cell, processes
 from support.schedules import NIGHTLY, Scene
+
+BERLIN, NEW_YORK, WEEKDAYS = "--zone=Europe/Berlin", "--zone=America/New_York", "--once-at=0 3 * * 1-5"
 
 
 class Ticks(Scene):
@@ -86,11 +89,75 @@ class Disagreements(Scene):
         self.assertEqual(done.returncode, 0)
         return bool(done.stdout), "another schedule or time zone" in done.stderr
 
-    def test_callers_in_two_zones_both_run_and_are_warned(self):
+    def results(self, *calls):
+        """Each call is a time and options. Returns "ran", "skipped" or "refused" for each."""
+        words = {(0, True): "ran", (0, False): "skipped", (2, False): "refused"}
+        outcomes = (self.call(*options, at=at) for at, *options in calls)
+        return " ".join(words[done.returncode, bool(done.stdout)] for done in outcomes)
+
+    def test_callers_in_two_zones_run_a_job_once(self):
+        for schedule, zone, hour in (NIGHTLY, BERLIN, "01"), (NIGHTLY, NEW_YORK, "07"), (WEEKDAYS, BERLIN, "01"):
+            self.setUp()
+            self.ran(schedule)
+            for day in 11, 12, 13:
+                before = self.record()
+                calls = sorted([(f"{day}T03:00Z", schedule), (f"{day}T{hour}:00Z", schedule, zone)])
+                self.assertEqual(self.results(*calls), "refused ran" if hour < "03" else "ran refused")
+                self.assertNotEqual(self.record(), before)
+
+    def test_a_refused_call_changes_nothing_even_if_it_would_skip(self):
         self.ran(NIGHTLY)
-        for day in 11, 12:
-            self.assertEqual(self.outcome(NIGHTLY, "--zone=Europe/Berlin", at=f"{day}T01:00Z"), (True, True))
-            self.assertEqual(self.outcome(NIGHTLY, at=f"{day}T03:00Z"), (True, True))
+        before = self.record()
+        for at in "10T12:00Z", "11T01:00Z", "11T03:00Z":
+            done = self.call("--once-at=00 03 * * *", BERLIN, "--try", at=at)
+            self.assertEqual((done.returncode, done.stdout, "--zone" in done.stderr), (2, "", True))
+        self.assertEqual(self.record(), before)
+
+    def test_a_record_without_its_schedule_refuses_another_zone_too(self):
+        self.ran(NIGHTLY)
+        record = self.record()
+        del record["schedule"]
+        self.cell.ok("put", self.path, json.dumps(record, separators=(",", ":")))
+        self.assertEqual(
+            self.results(("11T01:00Z", NIGHTLY, BERLIN), ("11T01:00Z", "--once-at=@hourly")), "refused ran"
+        )
+
+    def test_another_zone_takes_over(self):
+        for zone, moments, expected in (
+            (NEW_YORK, ("10T07:00Z", "11T07:00Z", "12T07:00Z"), "refused ran ran"),
+            (BERLIN, ("11T01:00Z", "12T01:00Z", "13T01:00Z"), "refused ran ran"),
+            (BERLIN, ("11T01:00Z", "11T03:05Z", "11T03:10Z", "12T01:00Z"), "refused ran skipped ran"),
+            (NEW_YORK, ("11T03:05Z", "11T07:00Z"), "refused ran"),
+        ):
+            self.setUp()
+            self.ran(NIGHTLY)
+            self.assertEqual(self.results(*((at, NIGHTLY, zone) for at in moments)), expected, moments)
+
+    def test_another_zone_repeats_a_failed_run(self):
+        self.call(NIGHTLY, script="false")
+        calls = ("10T07:00Z", NIGHTLY, NEW_YORK, "--tries=1"), ("10T07:00Z", NIGHTLY, NEW_YORK), ("11T03:00Z", NIGHTLY)
+        self.assertEqual(self.results(*calls), "refused ran refused")
+
+    def test_the_printed_tick_switches_the_zone_at_once(self):
+        self.ran(NIGHTLY)
+        tick = re.search(r"--once-for (\S+)", self.call(NIGHTLY, BERLIN, at="11T01:00Z").stderr)[1]
+        calls = (
+            ("11T01:30Z", NIGHTLY, BERLIN, "--once-for", tick),
+            ("11T03:00Z", NIGHTLY),
+            ("12T01:00Z", NIGHTLY, BERLIN),
+        )
+        self.assertEqual(self.results(*calls), "ran refused ran")
+
+    def test_an_edit_on_one_machine_after_the_other_neither_loses_nor_repeats_a_run(self):
+        earlier, later = "--once-at=0 2 * * *", "--once-at=0 5 * * *"
+        for calls, expected in (
+            ([("11T02:00Z", earlier), ("11T03:00Z", NIGHTLY), ("12T02:00Z", earlier)], "ran refused ran"),
+            ([("10T05:00Z", later), ("11T03:00Z", NIGHTLY), ("12T05:00Z", later)], "refused ran ran"),
+            ([("10T04:00Z", "--once-at=@hourly"), ("10T05:00Z", "--once-at=@hourly")], "ran ran"),
+        ):
+            self.setUp()
+            self.ran(NIGHTLY)
+            self.assertEqual(self.results(*calls), expected, calls)
 
     def test_an_edited_schedule_warns_only_once(self):
         self.ran(NIGHTLY)
@@ -165,14 +232,26 @@ class Failures(Scene):
             self.assertEqual(self.call(NIGHTLY, "--tries=1").stdout, "")
             self.assertEqual(self.ran(NIGHTLY, "--once-for=2025-06-10T03"), "10T03:00")
 
+    def test_a_tick_is_recorded_only_after_its_background_step(self):
+        for is_stopped in True, False:
+            running = self.begin(NIGHTLY, script="(until [ -e go ]; do sleep 0.05; done; echo uploaded) &")
+            cell.until(lambda: "waiting for process" in running.complained(), 20, "coordctl waits")
+            self.assertEqual(self.state(), "running")
+            if is_stopped:
+                running.signal(signal.SIGTERM)
+            else:
+                (self.folder / "go").touch()
+            expected = (143, "", "failed") if is_stopped else (0, "uploaded\n", "ok")
+            self.assertEqual((running.wait(), running.said(), self.state()), expected)
+
     def test_an_ended_background_step_is_reported(self):
         scripts = {"sleep 1000 &": True, "echo | tee >(sleep 1000)": True, "sleep 0.01 & wait": False}
-        forms = [NIGHTLY], ["--once-per=1d"], [NIGHTLY, "--contain"], []
+        forms = [NIGHTLY, "--no-daemons"], ["--once-per=1d", "--no-daemons"], [NIGHTLY, "--contain"]
         for (script, leaves_work), options in itertools.product(scripts.items(), forms):
             self.setUp()
             done = self.call(*options, script=script)
             is_reported = "ended background processes" in done.stderr
-            self.assertEqual((done.returncode, is_reported), (0, leaves_work and bool(options)), (script, options))
+            self.assertEqual((done.returncode, is_reported), (0, leaves_work), (script, options))
 
 
 class Faults(Scene):

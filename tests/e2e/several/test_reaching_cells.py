@@ -99,7 +99,7 @@ class Reaching(unittest.TestCase):
 
     def test_the_shell_has_a_session_in_each_cell(self):
         script = ("get /who\ncd /ls/green\npwd\nget who\nget /who\ncreate --ephemeral mine\nlock one\nlock /one\n"
-                  "unlock /ls/blue/one\nlock --try /one -- true\ncp who /copied\nget /copied\nsleep 1h\n")
+                  "unlock /ls/blue/one\nlock --try /one\nunlock /one\ncp who /copied\nget /copied\nsleep 1h\n")
         path = pathlib.Path(self.all.top, "script")
         path.write_text(script)
         with self.all["blue"].begin("-f", str(path)) as shell:

@@ -14,6 +14,7 @@
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
 #include "libcoord/src/guard/process.h"
+#include "libcoord/system/ending.h"
 #include "tools/common/text.h"
 
 /* Written once, before there is a second thread. */
@@ -22,6 +23,10 @@ static sigset_t held, ignored_at_start;
 static bool holding;
 static int wake_fd = -1;
 
+static atomic_bool has_got_int;    /* from anybody */
+static atomic_bool is_interrupted; /* by an INT that our parent has not sent */
+static atomic_bool has_hidden_ctrl_c;
+
 /* The thread that takes them while the main one cannot. */
 static struct {
     pthread_t thread;
@@ -29,6 +34,11 @@ static struct {
     int code;
     atomic_bool over;
 } ender;
+
+bool signals_are_held(void)
+{
+    return holding;
+}
 
 bool signals_was_ignored(int number)
 {
@@ -72,6 +82,7 @@ static void *end_when_told(void *context)
             continue;
         if (ender.code != 0)
             text_message("interrupted before the cell answered");
+        signals_pass_on_interrupt(false);
         _exit(ender.code);
     }
     return NULL;
@@ -106,6 +117,8 @@ int signals_wait_to_forward(int64_t timeout_ms)
         return 0;
     if (signals_was_ignored(taken)) /* a blocked signal is queued even if it is ignored */
         return 0;
+    if (taken == SIGINT)
+        signals_note_interrupt(info.si_code, info.si_pid);
     bool is_own = (taken == SIGUSR1 || taken == SIGPIPE) && info.si_pid == getpid();
     return is_own ? 0 : taken;
 }
@@ -118,6 +131,36 @@ static void take_default_action(int number)
     pthread_sigmask(SIG_UNBLOCK, &one, NULL);
     raise(number);
     pthread_sigmask(SIG_BLOCK, &one, NULL);
+}
+
+void signals_note_interrupt(int code, pid_t sender)
+{
+    has_got_int = true;
+    if (code == SI_KERNEL || sender != getppid())
+        is_interrupted = true;
+}
+
+void signals_note_hidden_ctrl_c(void)
+{
+    has_hidden_ctrl_c = !has_got_int; /* else it was the one that we have forwarded */
+}
+
+void signals_pass_on_interrupt(bool was_handled)
+{
+    sigset_t key;
+    siginfo_t info;
+    sigemptyset(&key);
+    sigaddset(&key, SIGINT);
+    if (signals_was_ignored(SIGINT))
+        return;
+    if (holding && sigtimedwait(&key, &info, &(struct timespec){0}) == SIGINT)
+        signals_note_interrupt(info.si_code, info.si_pid);
+    if (has_hidden_ctrl_c)
+        kill(0, SIGINT); /* it stays blocked here */
+    if ((!has_hidden_ctrl_c && !is_interrupted) || (was_handled && getpgrp() == getpid()))
+        return;
+    ending_by_signal(SIGINT);
+    pthread_sigmask(SIG_UNBLOCK, &key, NULL);
 }
 
 int signals_wait(int64_t timeout_ms)

@@ -9,6 +9,7 @@
 #include <spawn.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* Blocks INT, TERM, HUP and CHLD until signals_wait takes them. A signal that was ignored at
  * startup (nohup, `&` in a script) stays ignored. */
@@ -16,6 +17,8 @@ void signals_hold(void);
 /* After signals_hold, if a command will be run: also blocks every signal that can be forwarded. */
 void signals_hold_for_command(void);
 
+/* Whether signals_hold was called. */
+bool signals_are_held(void);
 /* Whether the signal was ignored before signals_hold. */
 bool signals_was_ignored(int number);
 /* For POSIX_SPAWN_SETSIGDEF: resets every signal that was not ignored at startup. */
@@ -41,6 +44,18 @@ int signals_wait_to_forward(int64_t timeout_ms);
 void signals_wake(void);
 /* For the shell, before there is a second thread: signals_wake writes to this eventfd instead. */
 void signals_wake_through(int fd);
+
+/* Notes an INT that was taken elsewhere than in this file, by its si_code and si_pid. It is safe in
+ * a signal handler. */
+void signals_note_interrupt(int code, pid_t sender);
+/* Notes a Ctrl-C that has reached only a command, because that had the terminal. */
+void signals_note_hidden_ctrl_c(void);
+/* The last step of the program. A shell stops its script only if it has got INT itself, and its
+ * child has died of it. So this passes a hidden Ctrl-C on to our process group, and dies of INT.
+ * It returns if there was no INT, or if our parent has sent it and so expects an exit code.
+ * `was_handled` says that a command has chosen the exit code after the INT. That code stands if we
+ * lead our process group, because no script is then part of it. */
+void signals_pass_on_interrupt(bool was_handled);
 
 /* Milliseconds of the lease clock. */
 int64_t signals_now_ms(void);

@@ -131,6 +131,20 @@ static int dispatch(struct shell *sh, struct statement **statement)
     return code;
 }
 
+static bool starts_program(const struct statement *s)
+{
+    return s->command != NULL && (s->words.filter != NULL || s->arguments.child != NULL ||
+                                  s->arguments.runs_command || is_named(s, "edit"));
+}
+
+/* Nothing could end a program in time if the script lost its lock. A filter of the line that takes
+ * the lock runs under it too. */
+static bool would_outlive_lock(const struct shell *sh, const struct statement *s)
+{
+    bool acquires = (is_named(s, "lock") || is_named(s, "elect")) && !needs_child(s);
+    return !sh->interactive && starts_program(s) && (sh->held != NULL || acquires);
+}
+
 int execute_line(struct shell *sh, const char *line)
 {
     struct statement *s = statement_new(line, sh->directory, &shell_builtins);
@@ -145,6 +159,11 @@ int execute_line(struct shell *sh, const char *line)
         /* As on the command line, `rm -r /app/$UNSET` must not delete /app. */
         code = text_fail(EXIT_USAGE, "%s: the path has an empty component, or . or .. after a name",
                          s->doubtful_path);
+    } else if (would_outlive_lock(sh, s)) {
+        code =
+            text_fail(EXIT_USAGE, "a script cannot start a program while it holds a lock, because "
+                                  "the program could outlive the lock; unlock first, and run it "
+                                  "with 'lock PATH -- CMD', which takes several paths too");
     } else if (s->words.count > 0) {
         struct streams streams;
         statement_expand_home(s, getenv("HOME"));

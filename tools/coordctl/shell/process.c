@@ -29,6 +29,8 @@ static void on_signal(int number, siginfo_t *info, void *context)
 {
     (void)context;
     int saved = errno;
+    if (number == SIGINT)
+        signals_note_interrupt(info->si_code, info->si_pid);
     if (signals_is_end(number)) {
         if (number != SIGINT || interruption == 0)
             interruption = number;

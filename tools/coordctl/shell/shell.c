@@ -168,5 +168,9 @@ int shell_run(const struct arguments *a, bool needs_input)
     link_close(&sh);
     free(sh.directory);
     free(sh.previous);
+    if (!sh.interactive) {
+        (void)fflush(stdout);
+        signals_pass_on_interrupt(false);
+    }
     return code;
 }

@@ -23,6 +23,9 @@ typedef int64_t cron_zone(int64_t unix_s);
 
 /* Returns false, with the cause in `why`, if the text is invalid or its date does not exist. */
 bool cron_parse(const char *text, struct cron *ret, char why[CRON_WHY_BYTES]);
+/* Returns a number other than 0 that is the same for all spellings of a schedule. Records store it,
+ * so it must not change. */
+uint32_t cron_fingerprint(const struct cron *c);
 /* Returns the last tick at or before the time, or 0 if there is none in CRON_SEARCH_YEARS_MAX. */
 int64_t cron_last_ms(const struct cron *c, cron_zone *zone, int64_t unix_ms);
 /* Returns the first tick after the time, or 0 if there is none in CRON_SEARCH_YEARS_MAX. */

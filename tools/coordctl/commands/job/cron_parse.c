@@ -160,3 +160,13 @@ bool cron_parse(const char *text, struct cron *ret, char why[CRON_WHY_BYTES])
     *ret = c;
     return true;
 }
+
+/* FNV-1a of the sets of values, each from its lowest byte on. */
+uint32_t cron_fingerprint(const struct cron *c)
+{
+    uint32_t hash = UINT32_C(2166136261) ^ (uint32_t)c->takes_either_day;
+    for (int field = 0; field < CRON_FIELDS_COUNT; field++)
+        for (int shift = 0; shift < 64; shift += 8)
+            hash = (hash ^ (uint8_t)(c->values[field] >> shift)) * UINT32_C(16777619);
+    return hash != 0 ? hash : 1;
+}

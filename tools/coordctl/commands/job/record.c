@@ -44,6 +44,9 @@ static bool read_start(const cJSON *object, struct job_start *s)
 static bool read_appended(const cJSON *object, struct job_record *r)
 {
     const cJSON *began = member(object, "began"), *last = member(object, "last");
+    const cJSON *schedule = member(object, "schedule");
+    if (cJSON_IsString(schedule))
+        r->schedule = (uint32_t)strtoul(schedule->valuestring, NULL, 16);
     return read_time(member(object, "next"), &r->next_ms) && r->next_ms != 0 &&
            (began == NULL || read_time(began, &r->began_ms)) &&
            (last == NULL || read_start(last, &r->last));
@@ -97,6 +100,10 @@ char *job_record_format(const struct job_record *r)
     add_time(object, "next", r->next_ms);
     if (r->last.tick_ms != 0)
         add_start(cJSON_AddObjectToObject(object, "last"), &r->last);
+    char schedule[sizeof "ffffffff"];
+    snprintf(schedule, sizeof schedule, "%08" PRIx32, r->schedule);
+    if (r->schedule != 0)
+        json_add_text(object, "schedule", schedule);
     return json_format(object, true);
 }
 

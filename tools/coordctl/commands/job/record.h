@@ -28,6 +28,7 @@ struct job_record {
     int64_t began_ms; /* when the successful run began; 0 unless --once-at has recorded it */
     int64_t next_ms;  /* the next tick; 0 if the schedule is unknown */
     struct job_start last;
+    uint32_t schedule; /* the fingerprint of the one that gave next_ms; 0 if it is unknown */
 };
 
 /* Returns false if the content is neither empty nor a record. */

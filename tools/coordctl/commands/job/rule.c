@@ -19,6 +19,7 @@ const char *job_find_ticks(struct job_call *call, const struct cron *schedule, c
              cron_last_ms(schedule, zone, call->tick_ms) != call->tick_ms)
         return "--once-for, in UTC unless it has an offset, is no past tick of this schedule";
     call->next_ms = cron_next_ms(schedule, zone, call->tick_ms);
+    call->schedule = cron_fingerprint(schedule);
     return call->tick_ms == 0 || call->next_ms == 0 ? "that time never comes in this time zone"
                                                     : NULL;
 }
@@ -44,7 +45,8 @@ static bool is_overtaken(const struct job_call *call, const struct job_record *r
     return r->last.tick_ms >= call->next_ms || finished_until_ms(r) >= call->next_ms;
 }
 
-enum job_verdict job_decide(const struct job_call *call, const struct job_record *r, int64_t now_ms)
+static enum job_verdict decide_by_tick(const struct job_call *call, const struct job_record *r,
+                                       int64_t now_ms)
 {
     if (is_overtaken(call, r) && job_host_ahead(r, now_ms) != NULL)
         return JOB_WRONG_CLOCK;
@@ -71,11 +73,40 @@ bool job_contradicts_record(const struct job_call *call, const struct job_record
     return theirs_ms < call->next_ms && r->next_ms != call->next_ms;
 }
 
+/* For a call that contradicts the record. Returns whether it must leave the job to the callers that
+ * agree with the record. A refusal changes nothing, so once those are gone, a tick at or after the
+ * record's next one contradicts nothing. */
+static bool must_yield(const struct job_call *call, const struct job_record *r, bool is_due,
+                       int64_t now_ms)
+{
+    bool has_same_period = call->next_ms - call->tick_ms == r->next_ms - r->last.tick_ms;
+    bool is_same_schedule = r->schedule != 0 ? r->schedule == call->schedule : has_same_period;
+    bool repeats_last = call->tick_ms - r->last.tick_ms <= r->next_ms - call->tick_ms;
+    if (!is_due)
+        return is_same_schedule;
+    if (r->last.tick_ms > r->success.tick_ms && call->tries_max == 0)
+        return false; /* it takes over a run that has failed */
+    if (repeats_last)
+        return is_same_schedule || has_same_period;
+    /* It stands for the next run. An edit brings that forward, but another zone only makes it up.
+     */
+    return is_same_schedule && now_ms < r->next_ms + SKEW_MS_MAX;
+}
+
+enum job_verdict job_decide(const struct job_call *call, const struct job_record *r, int64_t now_ms)
+{
+    enum job_verdict verdict = decide_by_tick(call, r, now_ms);
+    if (verdict == JOB_WRONG_CLOCK || call->is_rerun || !job_contradicts_record(call, r))
+        return verdict;
+    return must_yield(call, r, verdict == JOB_DUE, now_ms) ? JOB_CONTRADICTS : verdict;
+}
+
 bool job_note_schedule(const struct job_call *call, struct job_record *r)
 {
     if (r->next_ms == call->next_ms || is_overtaken(call, r))
         return false;
     r->next_ms = call->next_ms;
+    r->schedule = call->schedule;
     return true;
 }
 
@@ -105,6 +136,7 @@ void job_note_start(const struct job_call *call, struct job_record *r, uint64_t 
     s->exit_code = JOB_NO_EXIT_CODE;
     memcpy(s->host, call->host, sizeof s->host);
     r->next_ms = call->next_ms;
+    r->schedule = call->schedule;
 }
 
 void job_note_end(const struct job_call *call, struct job_record *r, int exit_code,

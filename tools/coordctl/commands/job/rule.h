@@ -16,6 +16,7 @@ struct job_call {
     int tries_max; /* 0: no limit */
     bool is_rerun; /* the caller has named the tick, so it may run after the next one has begun */
     char host[ONCE_HOST_BYTES];
+    uint32_t schedule; /* its cron_fingerprint */
 };
 
 enum job_verdict {
@@ -24,6 +25,7 @@ enum job_verdict {
     JOB_TOO_LATE, /* the next tick has begun */
     JOB_NO_TRIES_LEFT,
     JOB_WRONG_CLOCK, /* the record is from the future */
+    JOB_CONTRADICTS, /* a caller in another time zone makes this run */
 };
 
 /* Sets the call's tick and the next one. A rerun has its tick already. Returns NULL, or a phrase
@@ -31,8 +33,7 @@ enum job_verdict {
 const char *job_find_ticks(struct job_call *call, const struct cron *schedule, cron_zone *zone);
 enum job_verdict job_decide(const struct job_call *call, const struct job_record *r,
                             int64_t now_ms);
-/* Returns whether the record must come from another schedule or time zone than the call's. No
- * decision depends on this. */
+/* Returns whether the record must come from another schedule or time zone than the call's. */
 bool job_contradicts_record(const struct job_call *call, const struct job_record *r);
 /* Returns the host that has written a time more than a minute after `now_ms`, or NULL. */
 const char *job_host_ahead(const struct job_record *r, int64_t now_ms);

@@ -26,6 +26,7 @@ struct holding {
     /* Sends the release and does not wait for it; may be NULL. */
     void (*begin_release)(void *self);
     bool checks_cell;  /* as hold_check_cell, but in the round trip of the acquire */
+    bool is_election;  /* then no daemon leaves the job */
     struct once *once; /* borrowed; NULL unless the command is a scheduled job */
 };
 

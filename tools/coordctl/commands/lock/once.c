@@ -204,16 +204,22 @@ static int say_why_not_started(const struct once *o, const char *path)
     return EXIT_REFUSED;
 }
 
-static void warn_of_other_schedule(const struct once_at *at)
+static void say_what_contradicts(const struct once_at *at)
 {
     char ours[TIMESTAMP_BYTES], theirs[TIMESTAMP_BYTES];
     timestamp_format(at->call.tick_ms, ours);
     timestamp_format(at->contradicted.tick_ms, theirs);
+    bool is_refused = at->verdict == JOB_CONTRADICTS;
     text_message(
-        "%s: warning: an earlier call had another schedule or time zone: this call's tick is %s, "
-        "but %s started the tick %s; give all callers the same schedule and --zone, or the job "
-        "runs for each of them",
-        at->path, ours, at->contradicted.host, theirs);
+        "%s: %s an earlier call had another schedule or time zone: this call's tick is %s, "
+        "but %s started the tick %s; give all callers the same schedule and --zone",
+        at->path, is_refused ? "not started, because" : "warning:", ours, at->contradicted.host,
+        theirs);
+    if (is_refused)
+        text_message("%s: after a change on all machines, the job goes on by itself; to switch at "
+                     "once, call again %s --once-for %s",
+                     at->path, at->call.tries_max != 0 ? "without --tries and add" : "and add",
+                     ours);
 }
 
 int once_finish(const struct once *o, const struct cell *cell, const struct arguments *a, int code)
@@ -221,7 +227,9 @@ int once_finish(const struct once *o, const struct cell *cell, const struct argu
     const char *path = a->operands[0];
     bool is_given_up = o->at.verdict == JOB_TOO_LATE || o->at.verdict == JOB_NO_TRIES_LEFT;
     if (o->at.contradicted.tick_ms != 0)
-        warn_of_other_schedule(&o->at);
+        say_what_contradicts(&o->at);
+    if (o->at.verdict == JOB_CONTRADICTS)
+        return EXIT_USAGE;
     if (o->is_skipped || (is_given_up && option_is_set(a, &option_try)))
         return (int)option_number(a, &option_skip_code);
     if (is_given_up)

@@ -31,8 +31,9 @@ const struct option_row option_contain = {
     .name = "contain",
     .kind = OPTION_SWITCH,
     .help = "run CMD in a PID namespace, if the system allows it"};
-const struct option_row option_no_daemons = {
-    .name = "no-daemons", .kind = OPTION_SWITCH, .help = "end the daemons that CMD starts, too"};
+const struct option_row option_no_daemons = {.name = "no-daemons",
+                                             .kind = OPTION_SWITCH,
+                                             .help = "when CMD exits, end all that it has started"};
 const struct option_row option_value = {.name = "value",
                                         .kind = OPTION_TEXT,
                                         .argument = "VALUE",
