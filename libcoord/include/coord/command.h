@@ -53,10 +53,10 @@ typedef struct coord_command_end {
     bool left_work;   /* processes of its job outlived it, and were ended. */
 } coord_command_end;
 
-/* Runs a command as `coordctl lock` does: it and its descendants are dead before another client
- * gets the lock, even if this process is killed, stopped or cut off. A daemon is spared: a process
- * in another Unix session whose launcher or command has ended by itself under the lock. The command
- * has COORD_LOCK_TOKEN, COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
+/* Runs a command under a lock: it and its descendants are dead before another client gets the lock,
+ * even if this process is killed, stopped or cut off. They end with it. A daemon is spared: a
+ * process in another Unix session whose launcher or command has ended by itself under the lock. The
+ * command has COORD_LOCK_TOKEN, COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
  * COORD_LOCK_SEQUENCERS with a line for each path of coord_lock_acquire_all. Does not wait for the
  * cell; uses one thread.
  * @lock     close the command before releasing the lock or closing the session;
