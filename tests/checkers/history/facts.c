@@ -100,6 +100,46 @@ static void add_call(struct facts *f, const struct history_call *c, const char *
     }
 }
 
+struct resignation {
+    const char *path;
+    uint64_t generation;
+};
+
+static int by_grant(const void *left, const void *right)
+{
+    const struct resignation *a = left, *b = right;
+    if (a->path != b->path)
+        return history_number(a->path) < history_number(b->path) ? -1 : 1;
+    return a->generation < b->generation ? -1 : a->generation > b->generation;
+}
+
+/* The cell may clear the value of each leader that is not known to have resigned. */
+static void add_ends_of_leaders(struct facts *f, const struct history *h, const char *empty)
+{
+    struct resignation *resigned = check_calloc(h->calls_count + 1, sizeof(resigned[0]));
+    size_t count = 0;
+    for (size_t i = 0; i < h->calls_count; i++) {
+        const struct history_call *c = &h->calls[i];
+        if (c->ask.op == HISTORY_RELEASE && c->ask.clears && c->ask.generation != 0 &&
+            history_outcome(c) == HISTORY_DONE)
+            resigned[count++] = (struct resignation){c->ask.path, c->ask.generation};
+    }
+    qsort(resigned, count, sizeof(resigned[0]), by_grant);
+    for (size_t i = 0, asked_count = f->count; i < asked_count; i++) {
+        const struct history_call *c = f->list[i].call;
+        const struct resignation own = {c->ask.path, c->told.grant};
+        if ((c->ask.op == HISTORY_ACQUIRE || c->ask.op == HISTORY_TRY) &&
+            bsearch(&own, resigned, count, sizeof(resigned[0]), by_grant) == NULL)
+            add(f, &(struct fact){.kind = FACT_PUT,
+                                  .implied = true,
+                                  .alone = true,
+                                  .path = c->ask.path,
+                                  .value = empty,
+                                  .call = c});
+    }
+    free(resigned);
+}
+
 static int compare(const void *left, const void *right)
 {
     const struct fact *a = left, *b = right;
@@ -163,6 +203,7 @@ void facts_init(struct facts *f, const struct history *h)
             f->on_the_way[history_number(h->calls[i].ask.path)] = true;
         add_call(f, &h->calls[i], empty == NULL ? "" : empty);
     }
+    add_ends_of_leaders(f, h, empty == NULL ? "" : empty);
     sort(f);
 }
 

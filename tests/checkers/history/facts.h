@@ -18,7 +18,7 @@ enum fact_kind {
 struct fact {
     enum fact_kind kind;
     bool done;    /* it happened, whenever it was */
-    bool implied; /* the end of an ephemeral node: no call asked for it */
+    bool implied; /* the end of an ephemeral node or of a leader's value: no call asked for it */
     bool alone;   /* the only change that its call made to this path */
     const char *path;
     const char *value; /* of all but FACT_DELETE */

@@ -14,6 +14,7 @@ struct node {
     uint64_t alive, generation, instance, owner; /* 0: not known; owner: 0: permanent */
     uint64_t writer; /* the id of the operation that wrote it; 0: none that is known */
     const char *value;
+    const struct history_call *leader; /* the campaign whose end would clear the value, or NULL */
 };
 _Static_assert(sizeof(struct node) <= SEARCH_STATE_BYTES, "the state has room for it");
 
@@ -82,6 +83,7 @@ static bool apply(const struct history_call *c, const struct history_ask *a, con
             return false;
         if (a->value == NULL && !a->clears)
             return true;
+        n->leader = a->clears ? NULL : c;
         break;
     default:
         return true;
@@ -155,6 +157,9 @@ static bool step(const void *context, const struct search_op *op, const struct s
     if (op->what == SEARCH_NODE_SESSION_ENDS) {
         fits = n.alive && n.owner == c->session && n.owner != 0;
         n = (struct node){0};
+    } else if (op->what == SEARCH_NODE_LEADER_ENDS) {
+        fits = n.leader == c;
+        n = (struct node){.alive = 1, .instance = n.instance, .owner = n.owner, .value = x->empty};
     } else if (history_outcome(c) == HISTORY_DONE &&
                (c->ask.op == HISTORY_GET || c->ask.op == HISTORY_STAT)) {
         fits = shows(c, &n);
@@ -243,6 +248,17 @@ static void gather(struct search_paths *p, const struct history *h)
     }
 }
 
+static void gather_ends_of_leaders(struct search_paths *p, const struct facts *facts)
+{
+    for (size_t i = 0; i < facts->count; i++) {
+        const struct fact *f = &facts->list[i];
+        if (f->implied && f->kind == FACT_PUT)
+            search_paths_add(p, history_number(f->path),
+                             &(struct search_op){f->call->invoked_ns, HISTORY_NEVER, f->call, false,
+                                                 SEARCH_NODE_LEADER_ENDS, 0, 0, NULL});
+    }
+}
+
 void search_nodes(const struct history *h, struct history_report *r)
 {
     struct search_paths paths = {0};
@@ -250,6 +266,7 @@ void search_nodes(const struct history *h, struct history_report *r)
     const char *empty = history_known(h, "");
     facts_init(&facts, h);
     gather(&paths, h);
+    gather_ends_of_leaders(&paths, &facts);
     search_paths_sort(&paths);
     struct search_op *ops = paths.ops;
     for (size_t i = 0, count; i < paths.count; i += count) {

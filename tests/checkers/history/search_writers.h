@@ -9,6 +9,7 @@
 enum search_node_what {
     SEARCH_NODE_CALL,
     SEARCH_NODE_SESSION_ENDS, /* of who made it, if it is ephemeral */
+    SEARCH_NODE_LEADER_ENDS,  /* of who campaigned, without a resignation */
 };
 
 /* What a search is about; strings of the history. */

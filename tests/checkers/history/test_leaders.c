@@ -21,6 +21,20 @@ static void test_leaders__who_was_never_told_of_it_may_have_led(void)
     LAB_IS(0, MADE, "1 10 acquire /e exclusive=1 value=one", "leader 12 9 1 /e 10 value=one");
 }
 
+static void test_leaders__only_the_value_of_a_leader_may_vanish_unasked(void)
+{
+    const char *emptied = "3 60-70 get /e -> OK revision=12 instance=5 content=12 value=";
+    LAB_IS(0, MADE, ELECTED, emptied);
+    LAB_IS(LAB_REPLAY | LAB_SEARCH, MADE,
+           "1 10-20 acquire /e exclusive=1 -> OK revision=10 grant=10",
+           "1 30-40 put /e value=one -> OK revision=11 instance=5 content=11", emptied);
+    /* A setting that was written after the resignation. */
+    LAB_IS(LAB_REPLAY | LAB_SEARCH, MADE, ELECTED,
+           "1 30-40 release /e generation=10 clears=1 -> OK revision=11",
+           "1 45-50 put /e value=set -> OK revision=12 instance=5 content=12",
+           "3 60-70 get /e -> OK revision=13 instance=5 content=13 value=");
+}
+
 static void test_leaders__finds_one_who_was_not_elected(void)
 {
     LAB_IS(LAB_LEADERS, MADE, "leader 12 9 1 /e 10 value=one");
@@ -64,6 +78,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_leaders__each_is_told_once_and_in_order),
         TEST(test_leaders__who_was_never_told_of_it_may_have_led),
+        TEST(test_leaders__only_the_value_of_a_leader_may_vanish_unasked),
         TEST(test_leaders__finds_one_who_was_not_elected),
         TEST(test_leaders__finds_the_value_of_another),
         TEST(test_leaders__finds_one_who_leads_and_is_called_superseded),
