@@ -99,6 +99,7 @@ static bool propose_end(struct service *sv, const struct keep_end *end)
     expire.ends_ms = end->ends_ms;
     command.op_case = COORD__V1__COMMAND__OP_EXPIRE_KEPT;
     command.expire_kept = &expire;
+    level_stamp(sv, &command);
     return blocked_own(sv, &command);
 }
 

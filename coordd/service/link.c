@@ -6,6 +6,7 @@
 #include "coordd/service/access.h"
 #include "coordd/service/audit.h"
 #include "coordd/service/inner.h"
+#include "coordd/service/root_list.h"
 #include "coordd/state/byzantine/links.h"
 #include "coordd/state/epoch.h"
 #include "coordd/state/quota.h"
@@ -160,6 +161,9 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
     } else if (unsupported(sv, command) != NULL) {
         e = ERR_UNSUPPORTED;
         why = unsupported(sv, command);
+    } else if (root_list_objection(sv, command) != NULL) {
+        e = ERR_PERMISSION;
+        why = root_list_objection(sv, command);
     } else {
         e = state_check_command(command, error, sizeof error);
     }
@@ -177,6 +181,11 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
     if (s != NULL && e != ERR_OK)
         streams_answer_status(sv, s, q->seq, false, (Coord__V1__Status)e, why);
     return e == ERR_OK;
+}
+
+void link_stamp(const struct service *sv, Coord__V1__Command *command)
+{
+    level_stamp(sv, command);
 }
 
 void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q)

@@ -82,6 +82,8 @@ void link_fail(struct service *sv, uint64_t id, const char *why);
  * `full` says why the state must not grow, or is NULL. */
 bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest *m,
                 const Coord__V1__Request *q, const char *full, Coord__V1__Command *command);
+/* Tells the state which feature level's rules apply to a command that a timer has caused. */
+void link_stamp(const struct service *sv, Coord__V1__Command *command);
 /* Serves a read, Watch or Unwatch request of the link. */
 void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q);
 /* Answers the link's resumed watches. Call it after each message of the link. */

@@ -2,7 +2,8 @@
  *
  * Without that list, every certificate may do everything. So the leader of a new, founded or
  * restored cell proposes one before any other command. It is an ordinary SetAcl. A cell that has
- * served without the list keeps its rights, because its clients depend on them.
+ * served without the list keeps its rights, because its clients depend on them. A Byzantine cell
+ * has the list in its first state instead, because its leader may lie.
  *
  * Invariant RL1: while the list is awaited, no command of a user enters the log. */
 #include "coordd/service/root_list.h"
@@ -67,7 +68,11 @@ const char *root_list_objection(const struct service *sv, const Coord__V1__Comma
                       command->set_acl->n_entries == 0 &&
                       path_is_root(slice_of_string(command->set_acl->path));
 
-    return sv->config->requires_tls && removes_it
+    /* All servers of a Byzantine cell must answer alike, so there the level decides. */
+    bool keeps_it = sv->link_host != NULL ? status_members(sv)->level >= LEVEL_HOLDERS
+                                          : sv->config->requires_tls;
+
+    return keeps_it && removes_it
                ? "a cell with `tls = require` keeps a list on /; to give every certificate all "
                  "rights, run `coordctl acl set / known=admin`"
                : NULL;

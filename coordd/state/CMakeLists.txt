@@ -25,6 +25,7 @@ add_library(coord_state STATIC
     history_page.c
     invariants.c
     keep.c
+    leader.c
     ledger.c
     ledger_order.c
     limits.c

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "coordd/state/hand_over.h"
+#include "coordd/state/leader.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/session.h"
@@ -60,6 +61,8 @@ static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
             ledger_touch(&s->ledger, &holder->record);
             continue;
         }
+        if (leader_has_value(holder))
+            leader_clear_value(s, holder, s->revision);
         lock_leave(s, holder);
         if (delay_ms > 0)
             lock_begin_delay(s, lock, delay_ms, s->revision);

@@ -43,8 +43,8 @@ bool state_is_ahead_of(const struct state *s, uint64_t time_ms);
  * EPOCH_LEAP_S above `last`. */
 uint64_t epoch_leap(uint64_t last, uint64_t time_s);
 /* Ends all sessions except those of kept locks, drops the event history and raises all counters and
- * lock generations. No waiter is granted its lock. Permanent nodes keep their content and content
- * generation. */
+ * lock generations. No waiter is granted its lock. The values of the leaders whose sessions end are
+ * cleared. All other permanent nodes keep their content and content generation. */
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms);
 
 /* Returns the id of the session whose expiry ends the wait for the earlier epoch's leases, or 0 if

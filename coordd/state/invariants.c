@@ -64,7 +64,7 @@ static const char *check_children(const struct state *s, const struct node *node
     const struct subtree *sums = subtree_of(s, node);
     uint64_t nodes = 0, bytes = 0;
     const char *why;
-    size_t count = 0, transient = 0;
+    size_t count = 0, transient = 0, permits = 0;
     const struct node *before = NULL;
     for (struct avl_node *a = avl_first(&node->children); a != NULL; a = avl_next(a)) {
         const struct node *child = container_of(a, struct node, sibling);
@@ -76,12 +76,14 @@ static const char *check_children(const struct state *s, const struct node *node
         HOLDS(child->instance <= node->children_generation, "child: younger than parent's change");
         before = child;
         transient += child->transient;
+        permits += child->lock != NULL && permit_of_name(node_name(child)).limit != 0;
         nodes += 1 + subtree_of(s, child)->nodes;
         bytes += quota_bytes_of(child) + subtree_of(s, child)->bytes;
         count++;
     }
     HOLDS(count == node->children.count, "children: count");
     HOLDS(transient == sums->transient_children, "children: count of the transient");
+    HOLDS(permits == sums->permits_taken, "children: count of the permits that are taken");
     HOLDS(nodes == sums->nodes && bytes == sums->bytes, "children: sums of the subtree");
     return NULL;
 }
@@ -164,6 +166,21 @@ static bool kinds_are_counted(const struct lock *lock)
            setters == lock->setters_waiting && stops == lock->stops_waiting;
 }
 
+/* DR1 */
+static bool is_beside_a_drain(const struct lock *lock)
+{
+    const struct lock *gate = lock->node->parent == NULL ? NULL : lock->node->parent->lock;
+    if (gate == NULL || lock->holders_count == 0 || !semaphore_names_permit(lock_path(lock)))
+        return false;
+    const struct claim *permit = container_of(lock->holders.next, struct claim, place);
+    struct claim_walk walk = claim_walk_of(gate, CLAIMS_HELD);
+    for (const struct claim *holder; (holder = claim_walk_next(&walk)) != NULL;) {
+        if (holder->drains && holder->ticket > permit->ticket)
+            return true;
+    }
+    return false;
+}
+
 static const char *check_lock(const struct state *s, const struct lock *lock)
 {
     uint64_t ticket = 0, applied = 0;
@@ -179,10 +196,13 @@ static const char *check_lock(const struct state *s, const struct lock *lock)
               applicants == lock->applicants_count,
           "lock: counts");
     HOLDS(kinds_are_counted(lock), "lock: counts by kind");
-    HOLDS(holders > 0 || applicants > 0 || lock->delay != NULL, "lock: nobody holds it");
+    HOLDS(holders > 0 || applicants > 0 || lock->delay != NULL ||
+              (waiters > 0 && lock_has_permits_taken(s, lock->node)),
+          "lock: nobody holds it");
+    HOLDS(!is_beside_a_drain(lock), "lock: a permit is held beside the lock that waited for it");
     HOLDS(list_empty(&lock->left) && !lock->vacated, "lock: not settled");
     HOLDS(lock->node->lock == lock && node_find(s, lock_path(lock)) == lock->node, "lock: node");
-    HOLDS(lock_next(lock) == NULL, "lock: somebody waits who could hold it");
+    HOLDS(lock_next(s, lock) == NULL, "lock: somebody waits who could hold it");
     HOLDS(!lock_is_headed(lock) || semaphore_is_full(s, lock),
           "lock: somebody waits for a free permit");
     if (lock_mode(lock) == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE) {

@@ -182,10 +182,13 @@ static struct record *load_claim(struct state *s, struct slice key, struct slice
     terms.sets_content = (flags & CLAIM_SETS_CONTENT) != 0;
     terms.stops = (flags & CLAIM_STOPS) != 0;
     terms.resigns = (flags & CLAIM_RESIGNS) != 0;
+    terms.drains = (flags & CLAIM_DRAINS) != 0;
     terms.permits = flags == CLAIM_APPLIES ? reader_u32(&r) : 0;
     terms.content = reader_bytes(&r, r.left);
-    if (!reader_done(&r) || ((flags & ~CLAIM_RESIGNS) >= CLAIM_APPLIES && terms.permits == 0) ||
-        revoked > 1 || session == NULL || (revoked == 1 && generation == 0) ||
+    if (!reader_done(&r) ||
+        ((flags & ~(CLAIM_RESIGNS | CLAIM_DRAINS)) >= CLAIM_APPLIES && terms.permits == 0) ||
+        (terms.drains && !terms.stops) || revoked > 1 || session == NULL ||
+        (revoked == 1 && generation == 0) ||
         (mode != COORD__V1__LOCK_MODE__LOCK_SHARED &&
          mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE) ||
         (!terms.sets_content && terms.content.length > 0) ||

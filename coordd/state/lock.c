@@ -9,6 +9,7 @@
 #include "coordd/state/session.h"
 #include "coordd/state/transient.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/permit.h"
 
 static struct lock *of_path(const struct avl_node *a)
 {
@@ -105,15 +106,27 @@ uint64_t lock_oldest_wait_ms(const struct state *s)
     return oldest;
 }
 
-bool lock_is_headed(const struct lock *lock)
-{
-    return lock->applicants_count > 0 && lock->holders_count == 0 && lock->delay == NULL &&
-           lock_next(lock) == NULL;
-}
-
 static uint64_t ticket_at(const struct list *place)
 {
     return container_of(place, struct claim, place)->ticket;
+}
+
+/* The first in line if applicants, holders and delay let it in. It may still wait for permits. */
+static struct claim *whose_turn(const struct lock *lock)
+{
+    if (list_empty(&lock->line))
+        return NULL;
+    struct claim *first = container_of(list_first(&lock->line), struct claim, place);
+    if (lock->applicants_count > 0 && lock->stops_waiting == 0 &&
+        ticket_at(lock->applicants.next) < first->ticket)
+        return NULL;
+    return can_join(lock, first->mode) ? first : NULL;
+}
+
+bool lock_is_headed(const struct lock *lock)
+{
+    return lock->applicants_count > 0 && lock->holders_count == 0 && lock->delay == NULL &&
+           whose_turn(lock) == NULL;
 }
 
 struct claim_walk claim_walk_of(const struct lock *lock, enum claim_kinds kinds)
@@ -141,6 +154,12 @@ struct claim *claim_walk_next(struct claim_walk *w)
 }
 /* NOLINTEND(clang-analyzer-unix.Malloc) */
 
+static void count_permit(struct state *s, const struct node *node, int by)
+{
+    if (node->parent != NULL && permit_of_name(node_name(node)).limit != 0)
+        subtree_of_parent(s, node)->permits_taken += (uint32_t)by;
+}
+
 static struct lock *lock_of(struct state *s, struct node *node)
 {
     if (node->lock != NULL)
@@ -159,12 +178,14 @@ static struct lock *lock_of(struct state *s, struct node *node)
     memcpy(lock->path, path, name.length + 1);
     CHECK(avl_insert(&s->locks, &lock->by_path, &name, compare_path) == NULL);
     node->lock = lock;
+    count_permit(s, node, 1);
     return lock;
 }
 
 static void note_gate(struct state *s, struct lock *lock)
 {
-    if (lock != NULL && lock->applicants_count > 0 && list_empty(&lock->due))
+    if (lock != NULL && list_empty(&lock->due) &&
+        (lock->applicants_count > 0 || lock_next(s, lock) != NULL))
         list_append(&s->gates_due, &lock->due);
 }
 
@@ -175,6 +196,7 @@ void lock_settled(struct state *s, struct lock *lock)
     note_gate(s, lock);
     if (lock->holders_count > 0 || lock->waiters_count > 0 || lock->delay != NULL)
         return;
+    count_permit(s, lock->node, -1);
     if (lock->node->parent != NULL)
         note_gate(s, lock->node->parent->lock);
     transient_note_unlocked(s, lock);
@@ -228,6 +250,7 @@ static struct claim *claim_new(struct session *session, const struct claim_terms
     claim->lock_delay_ms = terms->lock_delay_ms;
     claim->permits = terms->permits;
     claim->stops = terms->stops;
+    claim->drains = terms->drains;
     claim->resigns = terms->resigns;
     claim->sets_content = terms->sets_content;
     if (terms->sets_content && terms->content.length > 0) {
@@ -318,21 +341,21 @@ void lock_overtake(struct state *s, struct claim *stop, const struct claim *firs
     }
 }
 
-struct claim *lock_next(const struct lock *lock)
+bool lock_has_permits_taken(const struct state *s, const struct node *gate)
 {
-    if (list_empty(&lock->line))
-        return NULL;
-    struct claim *first = container_of(list_first(&lock->line), struct claim, place);
-    if (lock->applicants_count > 0 && lock->stops_waiting == 0 &&
-        ticket_at(lock->applicants.next) < first->ticket)
-        return NULL;
-    return can_join(lock, first->mode) ? first : NULL;
+    return subtree_of(s, gate)->permits_taken > 0;
+}
+
+struct claim *lock_next(const struct state *s, const struct lock *lock)
+{
+    struct claim *first = whose_turn(lock);
+    return first != NULL && first->drains && lock_has_permits_taken(s, lock->node) ? NULL : first;
 }
 
 void lock_grant(struct state *s, struct claim *first, uint64_t revision)
 {
     struct lock *lock = first->lock;
-    CHECK(lock_next(lock) == first);
+    CHECK(lock_next(s, lock) == first);
     count(s, first, false, -1);
     list_remove(&first->place);
     first->generation = revision;

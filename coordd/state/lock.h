@@ -7,10 +7,11 @@
  * first served, and who shares does not overtake who waits to be alone.
  *
  * Applicants wait here for a permit (semaphore.h), and never hold this lock. The line
- * waits behind those with lower tickets, unless a claim in it `stops`.
+ * waits behind those with lower tickets, unless a claim in it `stops`. A claim that
+ * `drains` also waits until no permit is taken.
  *
- * Invariants: line not empty => delayed, behind an applicant, or held by somebody whom
- * the first in line cannot join.
+ * Invariants: line not empty => delayed, behind an applicant, waiting for permits, or held
+ * by somebody whom the first in line cannot join.
  * An exclusive holder is alone, and its lock is not delayed. Tickets
  * rise through holders, then line. Each grant's generation is the revision of the
  * command that granted it, so those let in together share one; of an exclusive
@@ -70,7 +71,8 @@ struct claim {
     uint32_t lock_delay_ms;
     uint32_t permits;     /* of an applicant: the limit of its semaphore; else 0 */
     bool stops;           /* goes ahead of applicants */
-    bool resigns;         /* a candidate: if it is revoked, it leaves a transient node empty */
+    bool drains;          /* a stop that is granted only while no permit is taken */
+    bool resigns;         /* a candidate of an election; see leader.h */
     bool revoked;         /* taken by force: passes on when its holder has let go */
     bool sets_content;    /* when granted; false once it is */
     struct slice content; /* owned copy; only with sets_content */
@@ -81,7 +83,7 @@ struct claim_terms {
     Coord__V1__LockMode mode;
     uint32_t lock_delay_ms;
     uint32_t permits;
-    bool stops, resigns, sets_content;
+    bool stops, drains, resigns, sets_content;
     struct slice content; /* copied */
 };
 
@@ -100,8 +102,10 @@ bool lock_is_headed(const struct lock *lock);
 /* Go to the end of the node's line. Its record is marked. */
 struct claim *lock_join(struct state *s, struct node *node, struct session *session,
                         const struct claim_terms *terms);
-/* The first in line if holders and delay let it in, else NULL. */
-struct claim *lock_next(const struct lock *lock);
+/* True if a permit of the semaphore at this node is held or delayed. */
+bool lock_has_permits_taken(const struct state *s, const struct node *gate);
+/* The first in line if holders, delay and permits let it in, else NULL. */
+struct claim *lock_next(const struct state *s, const struct lock *lock);
 /* Makes the first in line a holder, with what it set as content. */
 void lock_grant(struct state *s, struct claim *first, uint64_t revision);
 /* Leaves the line, or holds no longer. The lock stays, be it unused, so that the

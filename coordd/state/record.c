@@ -209,10 +209,11 @@ static void put_claim(const struct claim *claim, struct buffer *value)
     buffer_put_u8(value, (uint8_t)claim->mode);
     buffer_put_u32(value, claim->lock_delay_ms);
     buffer_put_u8(value, claim->revoked);
-    buffer_put_u8(value, (uint8_t)((claim->sets_content ? CLAIM_SETS_CONTENT : 0) |
-                                   (claim->stops ? CLAIM_STOPS : 0) |
-                                   (claim->resigns ? CLAIM_RESIGNS : 0) |
-                                   (claim->permits != 0 ? CLAIM_APPLIES : 0)));
+    buffer_put_u8(
+        value,
+        (uint8_t)((claim->sets_content ? CLAIM_SETS_CONTENT : 0) |
+                  (claim->stops ? CLAIM_STOPS : 0) | (claim->resigns ? CLAIM_RESIGNS : 0) |
+                  (claim->drains ? CLAIM_DRAINS : 0) | (claim->permits != 0 ? CLAIM_APPLIES : 0)));
     if (claim->permits != 0)
         buffer_put_u32(value, claim->permits);
     buffer_put(value, claim->content.data, claim->content.length);

@@ -61,9 +61,14 @@ enum {
     SESSION_WITNESSED = 8,
     SESSION_ZOOKEEPER = 16,
 };
-/* The flags of a CLAIM record. From CLAIM_STOPS on they need feature level 5, and CLAIM_RESIGNS
- * level 6. */
-enum { CLAIM_SETS_CONTENT = 1, CLAIM_STOPS = 2, CLAIM_APPLIES = 4, CLAIM_RESIGNS = 8 };
+/* The flags of a CLAIM record. */
+enum {
+    CLAIM_SETS_CONTENT = 1,
+    CLAIM_STOPS = 2,   /* feature level 5 */
+    CLAIM_APPLIES = 4, /* level 5 */
+    CLAIM_RESIGNS = 8, /* level 6 */
+    CLAIM_DRAINS = 16, /* level 7 */
+};
 /* The last byte of a transient node's record, which other nodes lack. Feature level 5. */
 enum { NODE_TRANSIENT = 1 };
 

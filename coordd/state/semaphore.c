@@ -209,7 +209,7 @@ static void admit_at(struct step *step, struct lock *gate)
             lock_leave(step->state, first);
         }
     }
-    if (gate->applicants_count < before)
+    if (gate->applicants_count < before || lock_next(step->state, gate) != NULL)
         command_settle_lock(step, gate, false);
 }
 
@@ -229,5 +229,7 @@ uint64_t semaphore_weight_of_leaving(const struct lock *lock)
     uint64_t weight = 2 * (uint64_t)lock->applicants_count;
     if (gate != NULL && gate->applicants_count > 0)
         weight += first_applicant(gate)->permits / SEMAPHORE_LOOKS_PER_RECORD;
+    if (gate != NULL && semaphore_names_permit(lock_path(lock)))
+        weight += gate->sharers_waiting;
     return weight;
 }

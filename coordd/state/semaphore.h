@@ -4,9 +4,13 @@
  * node is its gate. A request for a permit waits there as an applicant, and then moves to the
  * lowest free permit. Nobody is admitted while the gate is held or delayed. So an operator can stop
  * admissions by locking the gate. In old log entries, clients also hold it while they choose a
- * permit themselves.
+ * permit themselves. A claim that `drains` stops admissions while it waits, and is granted when the
+ * last permit is free.
  *
- * Invariant: between commands, a semaphore is full if lock_is_headed is true for its gate. */
+ * Invariant: between commands, a semaphore is full if lock_is_headed is true for its gate.
+ *
+ * Invariant DR1: while a claim that drains holds a gate, no permit is held that was asked for
+ * before it. Only a lock of a permit's own path can get one later. */
 #ifndef COORD_STATE_SEMAPHORE_H
 #define COORD_STATE_SEMAPHORE_H
 
@@ -29,8 +33,8 @@ MUST_USE enum err semaphore_authorize(struct step *step, const Coord__V1__Acquir
  * error that refuses it. `node` is NULL if the semaphore's node does not exist. */
 MUST_USE enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c,
                                   const struct node *node);
-/* Grants or refuses permits to the waiters of all semaphores in state.gates_due. Call it at the end
- * of a command. */
+/* Grants or refuses permits to the waiters of all semaphores in state.gates_due, and grants the
+ * gates whose last permit has become free. Call it at the end of a command. */
 void semaphore_admit(struct step *step);
 
 /* True if all permits of the limit that the gate's first applicant has named are taken, or if there

@@ -7,6 +7,7 @@
  * gets none before that one is applied; and since what comes behind it names the node too,
  * if without `now`, none before this is. tests/unit/state/test_state_write_set.c tries it. */
 #include "coordd/state/commands/family.h"
+#include "coordd/state/leader.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
@@ -21,7 +22,7 @@ void touch_removed(const struct touching *t, struct slice path)
 }
 
 /* Somebody in line brings a content of its own: whoever lets it in changes the node. */
-bool line_sets_content(const struct lock *lock)
+static bool line_sets_content(const struct lock *lock)
 {
     return lock != NULL && lock->setters_waiting > 0;
 }
@@ -29,15 +30,19 @@ bool line_sets_content(const struct lock *lock)
 void touch_lock(const struct touching *t, struct slice path, bool clears)
 {
     const struct node *node = node_find(t->state, path);
-    touch(t, path, clears || (node != NULL && line_sets_content(node->lock)));
+    const struct lock *lock = node == NULL ? NULL : node->lock;
+    touch(t, path, clears || line_sets_content(lock) || leader_has_value_in(lock));
+}
+
+void touch_claim(const struct touching *t, const struct claim *claim)
+{
+    touch(t, lock_path(claim->lock), line_sets_content(claim->lock) || leader_has_value(claim));
 }
 
 static void touch_claims(const struct touching *t, const struct session *session)
 {
-    for (struct avl_node *a = avl_first(&session->claims_by_seq); a != NULL; a = avl_next(a)) {
-        const struct lock *lock = container_of(a, struct claim, by_seq)->lock;
-        touch(t, lock_path(lock), line_sets_content(lock));
-    }
+    for (struct avl_node *a = avl_first(&session->claims_by_seq); a != NULL; a = avl_next(a))
+        touch_claim(t, container_of(a, struct claim, by_seq));
 }
 
 void touch_session(struct touching *t, uint64_t id, bool ends)
@@ -60,7 +65,7 @@ bool state_follows_locks(const struct state *s, struct slice path)
     const struct node *node = node_find(s, path);
     return semaphore_names_permit(path) ||
            (node != NULL && (node->transient || subtree_of(s, node)->transient_children > 0 ||
-                             semaphore_has_permits(node) ||
+                             semaphore_has_permits(node) || lock_has_permits_taken(s, node) ||
                              (node->lock != NULL && node->lock->applicants_count > 0)));
 }
 

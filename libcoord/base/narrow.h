@@ -7,7 +7,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-enum { NARROW_FIELDS_MAX = 10 }; /* outside the oneof, plus one; more is a bug */
+enum { NARROW_FIELDS_MAX = 12 }; /* outside the oneof, plus one; more is a bug */
 
 struct narrow {
     ProtobufCMessageDescriptor descriptor;

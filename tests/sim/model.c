@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/contract/cell_config.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 #include "tests/sim/model_access.h"
@@ -276,6 +277,7 @@ static void apply_command(struct model *m, const Coord__V1__Command *c)
     bool waits = false;
     m->changed = m->content_set = false;
     m->pins = c->pins;
+    m->ends_values = c->level >= LEVEL_HOLDERS;
     m->caller = c->session;
     if (c->session != 0)
         apply_in_session(m, c);

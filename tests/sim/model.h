@@ -43,6 +43,7 @@ struct model_version {
 struct model_claim {
     uint64_t session, seq, handle, generation; /* generation 0: waits */
     bool exclusive, sets_content, revoked;
+    bool awaits_permits;
     uint32_t permits;    /* not 0: it waits for a permit */
     uint32_t stop_level; /* of a stop: the feature level at which it came; else 0 */
     uint32_t lock_delay_ms;
@@ -127,7 +128,7 @@ struct model {
     uint64_t last_grant[32]; /* generation, by path */
     uint64_t suffixes;       /* of sequential names, given */
     /* Of the command at hand. */
-    bool changed, content_set, pins;
+    bool changed, content_set, pins, ends_values;
     uint64_t caller;
     uint32_t failed;
 };

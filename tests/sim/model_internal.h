@@ -73,6 +73,8 @@ void model_left_line(struct model *m, uint32_t path);
 /* model_semaphore.c */
 /* ERR_OK: it would be admitted now. ERR_LOCK_HELD: it would wait. */
 enum err model_judge_permit(const struct model *m, const Coord__V1__Acquire *c);
+/* Whether a claim of this path that awaits permits must still wait for one. */
+bool model_has_permits_taken(const struct model *m, uint32_t path);
 /* Where a new claim joins the queue. */
 uint32_t model_place_in_queue(const struct model_path *p, uint32_t stop_level);
 /* The waiter whose turn it is to hold the lock itself; claims_count: none. */

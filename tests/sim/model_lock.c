@@ -97,7 +97,8 @@ static uint32_t let_in(struct model *m, uint32_t path)
     uint32_t granted = 0;
     for (;;) {
         uint32_t at = holders_count(p), next = model_next_in_queue(p);
-        if (next == p->claims_count || !can_join(p, p->claims[next].exclusive))
+        if (next == p->claims_count || !can_join(p, p->claims[next].exclusive) ||
+            (p->claims[next].awaits_permits && model_has_permits_taken(m, path)))
             return granted;
         struct model_claim claim = p->claims[next];
         m->journal->counts[COUNT_STOPS] += next > at;
@@ -108,12 +109,20 @@ static uint32_t let_in(struct model *m, uint32_t path)
     }
 }
 
-static bool is_forced_to_resign(const struct model *m, uint32_t path,
-                                const struct model_claim *claim)
+/* E7. A candidate that is no stop came before level 7, and is known only by the value of its grant.
+ * Before that level, only a forced resignation from a transient node clears the value. */
+static bool value_ends_with(const struct model *m, uint32_t path, const struct model_claim *claim)
 {
     const struct model_version *v = model_now(m, path);
-    return claim->revoked && claim->sets_content && claim->stop_level >= LEVEL_0_5 &&
-           v->instance == m->paths[path].transient && v->content_length > 0;
+    bool is_known = claim->stop_level >= LEVEL_0_5;
+    if (!claim->sets_content || claim->generation == 0 || v->content_length == 0)
+        return false;
+    if (!m->ends_values)
+        return is_known && claim->revoked && v->instance == m->paths[path].transient;
+    m->journal->counts[COUNT_VALUES_ENDED]++;
+    return is_known ||
+           (v->content_generation == claim->generation &&
+            (v->children_generation < claim->generation || v->instance == claim->generation));
 }
 
 static void empty_node(struct model *m, uint32_t path)
@@ -124,7 +133,7 @@ static void empty_node(struct model *m, uint32_t path)
 
 static void give_back(struct model *m, uint32_t path, uint32_t at, bool clear_content)
 {
-    if (clear_content || is_forced_to_resign(m, path, &m->paths[path].claims[at]))
+    if (clear_content || value_ends_with(m, path, &m->paths[path].claims[at]))
         empty_node(m, path);
     model_drop_claim(&m->paths[path], at);
     if (let_in(m, path) > 0)
@@ -207,6 +216,11 @@ enum err model_acquire(struct model *m, const Coord__V1__Command *command, bool 
     uint32_t at = model_place_in_queue(p, stop_level);
     enum err turn =
         c->permits != 0 ? model_judge_permit(m, c) : judge_turn(p, at, exclusive, stop_level != 0);
+    bool awaits_permits = command->awaits_permits && stop_level != 0;
+    if (awaits_permits && model_has_permits_taken(m, path)) {
+        turn = ERR_LOCK_HELD;
+        m->journal->counts[COUNT_WAITS_FOR_PERMITS]++;
+    }
     bool is_free = turn == ERR_OK;
     if (!is_free && (turn != ERR_LOCK_HELD || !c->wait))
         return turn;
@@ -222,6 +236,7 @@ enum err model_acquire(struct model *m, const Coord__V1__Command *command, bool 
     const struct model_claim claim = {
         .permits = c->permits,
         .stop_level = stop_level,
+        .awaits_permits = awaits_permits,
         .session = session,
         .seq = command->seq,
         .handle = c->handle,
@@ -288,7 +303,7 @@ static void leave(struct model *m, uint32_t path, uint64_t session, bool lines_o
             continue;
         if (died && holds && claim->lock_delay_ms > delay_ms)
             delay_ms = claim->lock_delay_ms;
-        if (is_forced_to_resign(m, path, claim))
+        if (value_ends_with(m, path, claim))
             empty_node(m, path);
         left = true;
         held |= holds;

@@ -1,4 +1,4 @@
-/* model_semaphore.c - the semaphore of paths.h, as SM1 to SM10 of docs/semantics.md promise it.
+/* model_semaphore.c - the semaphore of paths.h, as SM1 to SM11 of docs/semantics.md promise it.
  *
  * The gate has one queue in the order of arrival. Only its first entry gets a permit, and only a
  * stop passes a waiter. A server that grants anything else disagrees with the model. */
@@ -10,6 +10,14 @@ static bool is_locked(const struct model *m, uint32_t known)
 {
     uint32_t path = model_find(m, path_text(known));
     return path != UINT32_MAX && (m->paths[path].claims_count > 0 || m->paths[path].delay != 0);
+}
+
+bool model_has_permits_taken(const struct model *m, uint32_t path)
+{
+    bool taken = false;
+    for (uint32_t i = PATHS_PERMIT; i < PATHS_COUNT; i++)
+        taken |= is_locked(m, i);
+    return taken && path_index(m->paths[path].text) == PATHS_GATE;
 }
 
 /* The lowest free permit. */
@@ -86,6 +94,8 @@ static void grant(struct model *m, uint32_t gate, struct model_claim claim, cons
 void model_admit(struct model *m)
 {
     uint32_t gate = model_find(m, path_text(PATHS_GATE)), permit = 0;
+    if (gate != UINT32_MAX) /* the last permit may have become free */
+        model_left_line(m, gate);
     while (gate != UINT32_MAX && is_open(&m->paths[gate])) {
         struct model_claim first = m->paths[gate].claims[0];
         enum err e = choose(m, first.permits, &permit);

@@ -151,6 +151,7 @@ static void vary_lock(struct sim *s, uint32_t path, Coord__V1__Write *w)
 {
     w->creates_node = prng_chance(&s->work_random, 3, 4);
     w->stops_admissions = prng_chance(&s->work_random, 1, 2);
+    w->awaits_permits = w->stops_admissions && w->acquire->handle % 3 != 0;
     if (path != PATHS_GATE || prng_chance(&s->work_random, 1, 3))
         return;
     w->acquire->permits = prng_chance(&s->work_random, 1, 8) ? 1 : 2;

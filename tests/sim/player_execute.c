@@ -97,6 +97,8 @@ static void set_list(struct client *c)
         if (final || (!removes && prng_chance(random, 1, 2)))
             pointers[list.n_entries++] = &entries[i];
     }
+    if (c->sim->variant != NULL && path[1] == '\0' && list.n_entries == 0)
+        pointers[list.n_entries++] = &entries[0]; /* a Byzantine cell keeps the list of the root */
     list.path = (char *)(final ? "/final" : path);
     list.entries = pointers;
     write.op_case = COORD__V1__WRITE__OP_SET_ACL;

@@ -45,7 +45,7 @@ static bool load_paxos(struct server *n)
     const char *why = NULL;
     /* A held cell is upgraded to a program that does not serve its level. */
     if (s->swarm.old_programs == 0 && n->disk.durable.used != 0)
-        n->config.level_oldest = LEVEL_OLDEST;
+        n->config.level_oldest = LEVEL_LATEST;
     if (replica_new(&n->config, &n->disk.durable, &n->replica, &why) != ERR_OK) {
         journal_fail(&s->journal, VERDICT_SAFETY, "member %" PRIu32 " cannot be made: %s", n->id,
                      why);

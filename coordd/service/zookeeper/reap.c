@@ -1,5 +1,8 @@
-/* reap.c - the leader proposes to delete the containers and TTL nodes that are due. */
+/* reap.c - the leader proposes to delete the containers and TTL nodes that are due.
+ *
+ * Invariant RP1: from ZK_REAPS_ALL_LEVEL on, no reap is refused for the path of its node. */
 #include "coordd/service/zookeeper/inner.h"
+#include "libcoord/base/check.h"
 
 enum { REAP_EVERY_MS = 60 * 1000 }; /* ZooKeeper's default interval */
 
@@ -7,12 +10,15 @@ static bool propose(struct service *sv, const struct znode *z)
 {
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__ZooKeeperReap reap = COORD__V1__ZOO_KEEPER_REAP__INIT;
-    char path[ZK_PATH_BYTES];
+    char path[ZK_PATH_BYTES], why[200];
 
     (void)zk_path_of(z, path);
     reap.path = path;
     command.op_case = COORD__V1__COMMAND__OP_ZOOKEEPER_REAP;
     command.zookeeper_reap = &reap;
+    level_stamp(sv, &command);
+    CHECK(command.level < ZK_REAPS_ALL_LEVEL ||
+          state_check_command(&command, why, sizeof why) == ERR_OK); /* RP1 */
     budget_spend(&sv->budget, WORK_CHANGE);
     return requests_queue(sv, &command, 0) != 0;
 }

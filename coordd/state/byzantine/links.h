@@ -22,7 +22,7 @@ enum {
     LINKS_ENDED_MAX = 16384,
     KEY_SET_BYTES_MAX = 4096,
     LINKS_LEVEL_FIRST = 4, /* the feature level of a state that names none */
-    LINKS_LEVEL_MAX = 6,   /* a state of a higher level is not loaded */
+    LINKS_LEVEL_MAX = 7,   /* a state of a higher level is not loaded */
 };
 
 /* The latest link of a session. Link ids rise. */

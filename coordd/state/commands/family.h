@@ -110,8 +110,8 @@ static inline void touch(const struct touching *t, struct slice path, bool now)
 void touch_made(const struct touching *t, struct slice path, bool parents, bool now);
 void touch_removed(const struct touching *t, struct slice path);
 void touch_lock(const struct touching *t, struct slice path, bool clears);
+void touch_claim(const struct touching *t, const struct claim *claim); /* that leaves */
 void touch_session(struct touching *t, uint64_t id, bool ends);
-bool line_sets_content(const struct lock *lock);
 
 static inline void touch_nothing(const struct touching *t, const void *c)
 {

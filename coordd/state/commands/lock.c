@@ -6,6 +6,7 @@
  * LOCK_HELD. */
 #include "coordd/state/lock.h"
 #include "coordd/state/commands/family.h"
+#include "coordd/state/leader.h"
 #include "coordd/state/node.h"
 #include "coordd/state/semaphore.h"
 #include "coordd/state/session.h"
@@ -17,7 +18,7 @@ static bool let_in(struct step *step, struct lock *lock, bool *content_changed)
 {
     bool granted = false;
     struct claim *next;
-    while ((next = lock_next(lock)) != NULL) {
+    while ((next = lock_next(step->state, lock)) != NULL) {
         *content_changed |= next->sets_content;
         lock_grant(step->state, next, step_revision(step));
         step_answer_claim(step, next, ERR_OK);
@@ -75,6 +76,11 @@ static bool overtakes(const struct step *step, const Coord__V1__Acquire *c)
     return step->command->level >= STATE_OVERTAKES_LEVEL && c->permits == 0;
 }
 
+static bool drains(const struct step *step, const Coord__V1__Acquire *c)
+{
+    return step->command->awaits_permits && stops(step, c);
+}
+
 static bool caller_has(const struct step *step, const char *path, enum acl_right right)
 {
     return acl_allows(step->state, step->command->principal, slice_of_string(path), right);
@@ -85,6 +91,8 @@ static enum err judge_turn(struct step *step, const Coord__V1__Acquire *c, const
 {
     if (c->permits != 0)
         return semaphore_judge(step, c, node);
+    if (node != NULL && drains(step, c) && lock_has_permits_taken(step->state, node))
+        return step_refuse(step, ERR_LOCK_HELD, "path: a permit of its semaphore is held");
     if (node == NULL || lock_is_free_for(node, c->mode, stops(step, c), overtakes(step, c)))
         return ERR_OK;
     return judge_free(step, node);
@@ -148,7 +156,8 @@ static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
                                 .mode = c->mode,
                                 .lock_delay_ms = c->lock_delay_ms,
                                 .permits = c->permits,
-                                .stops = stops(step, c)};
+                                .stops = stops(step, c),
+                                .drains = drains(step, c)};
     if (c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT) {
         terms.sets_content = true;
         terms.resigns = step->command->level >= STATE_OVERTAKES_LEVEL;
@@ -163,14 +172,20 @@ static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
     return ERR_OK;
 }
 
-/* Otherwise the value of a leader that was forced to resign would make the node permanent. */
-static void resign_if_revoked(struct step *step, const struct claim *claim)
+/* Below STATE_VALUES_END_LEVEL, only a revoked leader of a transient node loses its value. */
+static bool value_ends_with(const struct step *step, const struct claim *claim)
 {
-    struct node *node = claim->lock->node;
-    if (!claim->revoked || !claim->resigns || !node->transient || node->content == NULL)
-        return;
-    node_set_content(step->state, node, slice_of(NULL, 0), step_revision(step));
-    claim->lock->emptied = true;
+    return leader_has_value(claim) &&
+           (step->command->level >= STATE_VALUES_END_LEVEL ||
+            (claim->revoked && claim->resigns && claim->lock->node->transient));
+}
+
+static void end_claim(struct step *step, struct claim *claim)
+{
+    if (value_ends_with(step, claim))
+        leader_clear_value(step->state, claim, step_revision(step));
+    CHECK(step->command->level < STATE_VALUES_END_LEVEL || !leader_has_value(claim)); /* LV1 */
+    lock_leave(step->state, claim);
 }
 
 static void give_back(struct step *step, struct claim *claim, bool clear_content)
@@ -179,8 +194,7 @@ static void give_back(struct step *step, struct claim *claim, bool clear_content
     CHECK(claim_is_held(claim));
     if (clear_content)
         node_set_content(step->state, lock->node, slice_of(NULL, 0), step_revision(step));
-    resign_if_revoked(step, claim);
-    lock_leave(step->state, claim);
+    end_claim(step, claim);
     command_settle_lock(step, lock, clear_content);
 }
 
@@ -225,8 +239,7 @@ static void leave(struct step *step, struct claim *claim, bool died, struct list
     struct lock *lock = claim->lock;
     if (claim_is_held(claim) && died && claim->lock_delay_ms > 0)
         lock_begin_delay(step->state, lock, claim->lock_delay_ms, step_revision(step));
-    resign_if_revoked(step, claim);
-    lock_leave(step->state, claim);
+    end_claim(step, claim);
     if (list_empty(&lock->left))
         list_append(left, &lock->left);
 }
@@ -367,7 +380,7 @@ static void touch_cancel(struct touching *t, const Coord__V1__Cancel *c)
     const struct claim *claim = session == NULL ? NULL : claim_of_seq(session, c->acquire_seq);
     t->complete = false;
     if (claim != NULL)
-        touch(t, lock_path(claim->lock), line_sets_content(claim->lock));
+        touch_claim(t, claim);
 }
 
 static void touch_end_delay(const struct touching *t, const Coord__V1__EndLockDelay *c)

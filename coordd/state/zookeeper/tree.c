@@ -278,7 +278,9 @@ static enum err command_reap(struct step *step, const Coord__V1__ZooKeeperReap *
 
 static enum err check_reap(const Coord__V1__ZooKeeperReap *c, const struct checking *k)
 {
-    return check_path(c->path, k);
+    if (k->command->level < ZK_REAPS_ALL_LEVEL)
+        return check_path(c->path, k);
+    return path_check(slice_of_string(c->path), &limits_of_trees, &k->refusal->why);
 }
 
 static uint64_t weigh_reap(const struct weighing *w, const Coord__V1__ZooKeeperReap *c)

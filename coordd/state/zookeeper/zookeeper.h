@@ -37,6 +37,8 @@ enum {
     ZK_FRAME_BYTES_USUAL = 1048575, /* ZooKeeper's default limit for a request */
     /* Below this feature level, limits_hard applies to a tree, and it has no `sasl` ACL. */
     ZK_LARGE_LEVEL = 5,
+    /* Below this one, limits_hard still applies to the path of a node that is reaped. */
+    ZK_REAPS_ALL_LEVEL = 7,
     /* The limit on a node's data and on a request's frame, so that they fit into a message. */
     ZK_DATA_BYTES_MAX = 3 * 1024 * 1024,
     ZK_PATH_LEVELS_MAX = 256,

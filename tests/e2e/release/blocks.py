@@ -24,8 +24,8 @@ lock --transient /passing/1 -- true
 lock --transient /pinned/1 -- {coordctl} put /pinned/1 content
 lock --transient /parent/1 -- {coordctl} mkdir -p /parent
 lock --transient --limit 2 /passing/pool -- true
-lock --limit 2 /permits -- {coordctl} lock /permits -- {coordctl} locks /permits
-lock --wait 20s /pool -- true
+lock --limit 2 /permits -- {coordctl} lock --keep 1h /permits
+lock --wait 20s --keep 1h /pool
 quota set /app nodes=100 lists=2
 acl set / known=admin
 rm -r /made

@@ -68,7 +68,7 @@ CELL_ID = "00112233445566778899aabbccddeeff"
 READY_S = 20
 REMOVED = 20  # exit status of a removed member
 NO_LEADER = 69, 70  # of `coordctl status`: no server answers; none leads
-LEVEL = 6  # the latest feature level
+LEVEL = 7  # the latest feature level
 # Where a test is not about who leads, a busy machine shall not change it.
 STEADY = ("--lease-ms", "5000")
 WRITER_S = 300  # it is ended long before
@@ -152,8 +152,8 @@ class Server:
         self.environment = None
         self._log_start = None  # where the last start() began in the log
 
-    def init(self, cell_id, members, name="test", *options):
-        done = run([COORDD, "init", "--dir", self.directory, "--id", str(self.id), "--cell",
+    def init(self, cell_id, members, name="test", *options, program=COORDD):
+        done = run([program, "init", "--dir", self.directory, "--id", str(self.id), "--cell",
                     cell_id, "--name", name, "--members", members, *options])
         if done.returncode != 0:
             raise AssertionError("coordd init: " + done.stderr + done.stdout)

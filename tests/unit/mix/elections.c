@@ -254,11 +254,9 @@ void elections_judge(struct mix *m)
     coord_election *election = NULL;
     path_of(m, "leader", 0, path);
     judge_present(&present, "after the round");
-    /* Who lost the lead by force, or with its session, clears nothing. */
-    if ((m->trouble & (TROUBLE_FORCE | TROUBLE_CUT)) == 0 &&
-        !eventually(is_cleared, &present, TOLD_MS))
-        wrong(m, "nobody leads, and somebody's value stands in the node");
     trouble_outsider_ends(m);
+    if (!eventually(is_cleared, &present, TOLD_MS))
+        wrong(m, "nobody leads, and somebody's value stands in the node");
     coord_error e = coord_campaign(m->judge, path, "last", 4, CALL_MS, &election);
     if (e != COORD_OK)
         wrong(m, "nobody can be elected any more: %s", coord_error_name(e));

@@ -99,10 +99,13 @@ static void test_caches__a_delay_that_is_over_stays_over_when_leadership_is_hand
         cell_run(c, STEP_MS);
     }
     CU_ASSERT_TRUE(ms > DELAY_MS && ms < PATIENCE_MS);
-    CU_ASSERT_TRUE(leads(c, leader, "first"));
+    CU_ASSERT_TRUE(leads(c, leader, ""));
     cell_hand_over(c, leader, next);
     CU_ASSERT_EQUAL(cell_attach(c, next, &waits), 0);
-    cell_run(c, CACHE_LEASE_MS + BEAT_MS);
+    for (ms = 0; ms < CACHE_LEASE_MS + BEAT_MS; ms += BEAT_MS) {
+        (void)cell_beat(c, next, &waits, STEP_MS, &status);
+        cell_run(c, BEAT_MS - STEP_MS);
+    }
     CU_ASSERT_TRUE(leads(c, next, "second"));
     cell_free(c);
 }

@@ -1,4 +1,5 @@
 /* test_zookeeper_nodes.c - what ZooKeeper's requests do to nodes, and which errors they get. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -169,6 +170,28 @@ static void test_zookeeper__containers_and_ttl_nodes_are_reaped_when_due(void)
     relayed_free(r);
 }
 
+static void test_zookeeper__nodes_with_long_paths_are_reaped_too(void)
+{
+    struct relayed *r = relayed_new(1);
+    char name[2000], child[sizeof name + 2];
+
+    for (int bytes = 300; bytes < (int)sizeof name; bytes += 1000) {
+        (void)snprintf(name, sizeof name, "/t%0*d", bytes, 0);
+        relayed_ask(r, 1, ZK_OP_CREATE_TTL, "ssoil", name, "", TTL, (uint64_t)1000);
+        name[1] = 'c';
+        (void)snprintf(child, sizeof child, "%s/x", name);
+        relayed_ask(r, 1, ZK_OP_CREATE_CONTAINER, "ssoi", name, "", CONTAINER);
+        CREATE(r, 1, child, "", 0);
+        DELETE(r, 1, child);
+        (void)relayed_heard(r, 1);
+    }
+    const struct state *state = replica_state(r->cell->members[0].replica);
+    CU_ASSERT_EQUAL(zk_counts(state).reapable, 4);
+    relayed_run(r, 61000);
+    CU_ASSERT_EQUAL(zk_counts(state).reapable, 0);
+    relayed_free(r);
+}
+
 static void test_zookeeper__native_writes_count_and_are_watched(void)
 {
     struct relayed *r = relayed_new(1);
@@ -320,6 +343,7 @@ int main(int argc, char **argv)
         TEST(test_zookeeper__bad_paths_and_modes_get_their_errors_and_change_nothing),
         TEST(test_zookeeper__acls_are_judged_for_each_node_and_connection),
         TEST(test_zookeeper__containers_and_ttl_nodes_are_reaped_when_due),
+        TEST(test_zookeeper__nodes_with_long_paths_are_reaped_too),
         TEST(test_zookeeper__native_writes_count_and_are_watched),
         TEST(test_zookeeper__the_cells_quotas_apply),
         TEST(test_zookeeper__the_cells_access_lists_apply_and_a_change_ends_the_stream),

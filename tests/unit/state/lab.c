@@ -74,6 +74,7 @@ int lab_run(struct lab *l, Coord__V1__Command *c)
         c->principal = (char *)l->principal;
     c->level = l->level;
     c->pins = c->creates_node = l->level >= STATE_OVERTAKES_LEVEL;
+    c->awaits_permits = l->awaits_permits;
     struct buffer packed = lab_batch(++l->time_ms, &c, 1);
     state_apply(l->state, buffer_slice(&packed), &l->out);
     buffer_release(&packed);

@@ -20,6 +20,7 @@ struct lab {
     const char *principal;             /* of all commands, unless NULL */
     uint32_t level;                    /* Command.level of all commands */
     bool transient;                    /* of all acquires */
+    bool awaits_permits;               /* likewise */
     bool unchecked;                    /* skips the invariants, for a large state */
     uint64_t seq[LAB_SESSIONS_MAX];    /* last used, by session id */
     uint64_t lowest[LAB_SESSIONS_MAX]; /* as the next command will say */

@@ -430,6 +430,10 @@ Coord__V1__Command *script_command(struct script *s, const struct state *state)
         put_expire(s, c);
     else if (dice < 995)
         put_end(s, c);
+    if (s->uses_level_7 && c->op_case != COORD__V1__COMMAND__OP_DELETE && chance(s, 90)) {
+        c->awaits_permits = c->op_case == COORD__V1__COMMAND__OP_ACQUIRE;
+        c->level = STATE_VALUES_END_LEVEL;
+    }
     return c;
 }
 

@@ -22,6 +22,7 @@ struct script {
     uint64_t time_ms;
     uint64_t newest;       /* session id */
     bool locks_make_nodes; /* set by the test: it asks for transient locks and permits */
+    bool uses_level_7;     /* set by the test: most commands have the rules of that level */
     bool hands_over;       /* the last command of the last batch */
     uint64_t seq[LAB_SESSIONS_MAX];
     char *sequencers[SCRIPT_SEQUENCERS]; /* owned; of grants that were seen */

@@ -48,13 +48,13 @@ static void test_narrow__commands_and_answers_keep_their_bytes(void)
 
     expect_same_bytes(&command.base, 0, 1);
     expect_same_bytes(&answer.base, 0, 1);
-    command.pins = 1;
+    command.pins = command.awaits_permits = 1;
     command.level = 6;
     command.answered_above = UINT64_C(1) << 32;
     command.session = command.seq = command.lowest = answer.revision = answer.epoch = 300;
     command.principal = answer.message = text;
     answer.status = COORD__V1__STATUS__QUOTA;
-    try_every_choice(&command.base, 7);
+    try_every_choice(&command.base, 8);
     try_every_choice(&answer.base, 4);
 }
 

@@ -64,6 +64,7 @@ static void twins(uint64_t seed, uint64_t seen[SCRIPT_STATUSES])
     uint64_t ballot = 0;
     script_init(&script, seed);
     script.locks_make_nodes = seed % 2 == 1;
+    script.uses_level_7 = seed % 4 < 2;
     twin_init(&a);
     twin_init(&b);
     for (int i = 0; i < BATCHES; i++) {

@@ -92,6 +92,7 @@ static void life_begin(struct life *l, uint64_t seed)
     prng_init(&l->random, seed);
     script_init(&l->script, seed);
     l->script.locks_make_nodes = seed % 2 == 1;
+    l->script.uses_level_7 = seed % 4 < 2;
     state_output_init(&l->out);
     lab_limit_history(l->state, LAB_HISTORY_BYTES);
 }

@@ -147,6 +147,7 @@ static void test_quota__random_commands_and_reloads_keep_usage_exact_and_within_
         lab_init(l);
         script_init(&script, seed);
         script.locks_make_nodes = seed % 2 == 1;
+        script.uses_level_7 = seed % 4 < 2;
         for (int i = 0; i < 600; i++) {
             if (i % 5 == 0)
                 draw_quota(&script.prng);

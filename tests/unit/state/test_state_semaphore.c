@@ -8,6 +8,8 @@
 #include "tests/unit/state/lab.h"
 
 enum { SESSIONS = 6 };
+#define ALONE  COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE
+#define SHARED COORD__V1__LOCK_MODE__LOCK_SHARED
 
 static struct lab lab, *const l = &lab;
 
@@ -31,6 +33,17 @@ static int stop(uint64_t session)
     l->level = STATE_STOPS_LEVEL;
     int status = lab_acquire(l, session, 1, "/s");
     l->level = 0;
+    return status;
+}
+
+/* The plain lock of feature level 7. */
+static int drain(uint64_t session, Coord__V1__LockMode mode, bool wait)
+{
+    l->level = STATE_OVERTAKES_LEVEL;
+    l->awaits_permits = true;
+    int status = lab_acquire_as(l, session, 1, "/s", mode, wait, 0);
+    l->level = 0;
+    l->awaits_permits = false;
     return status;
 }
 
@@ -286,6 +299,72 @@ static void test_semaphore__a_release_that_lets_many_in_is_heavy(void)
     }
 }
 
+static void test_semaphore__a_plain_lock_waits_for_the_permits_and_nobody_is_admitted(void)
+{
+    begin();
+    TAKEN(apply(1, 3));
+    TAKEN(apply(2, 3));
+    CU_ASSERT_EQUAL(drain(3, ALONE, false), ERR_LOCK_HELD);
+    WAITS(drain(3, ALONE, true));
+    CU_ASSERT_EQUAL(lab_permit(l, 4, 1, "/s", 3, false), ERR_LOCK_HELD);
+    WAITS(apply(4, 3));
+    struct state *loaded = lab_reload(l->state);
+    CU_ASSERT_TRUE(lab_same_hash(l->state, loaded));
+    state_free(l->state);
+    l->state = loaded;
+    TAKEN(lab_end(l, 1));
+    WAITS(told(3));
+    WAITS(told(4));
+    TAKEN(lab_release_lock(l, 2, 1, "/s/permit-2-of-3"));
+    TAKEN(told(3));
+    WAITS(told(4));
+    TAKEN(lab_end(l, 3));
+    TAKEN(told(4));
+    lab_release(l);
+}
+
+static void test_semaphore__shared_locks_wait_for_the_delay_of_a_dead_permit(void)
+{
+    begin();
+    TAKEN(lab_create(l, 0, "/s", ""));
+    TAKEN(lab_create(l, 0, "/s/permit-1-of-1", ""));
+    TAKEN(lab_acquire_as(l, 1, 1, "/s/permit-1-of-1", ALONE, true, 500));
+    WAITS(drain(2, SHARED, true));
+    WAITS(drain(3, SHARED, true));
+    TAKEN(lab_expire(l, 1, 0));
+    WAITS(told(2));
+    TAKEN(lab_end_first_delay(l, "/s/permit-1-of-1", 500));
+    TAKEN(told(2));
+    TAKEN(told(3));
+    lab_release(l);
+}
+
+static void test_semaphore__admissions_resume_when_a_plain_lock_gives_up(void)
+{
+    begin();
+    TAKEN(apply(1, 2));
+    WAITS(drain(2, ALONE, true));
+    WAITS(apply(3, 2));
+    TAKEN(lab_cancel(l, 2, l->seq[2]));
+    TAKEN(told(3));
+    WAITS(drain(2, ALONE, true));
+    WAITS(stop(4)); /* it keeps its turn */
+    TAKEN(lab_end(l, 2));
+    TAKEN(told(4));
+    lab_release(l);
+}
+
+static void test_semaphore__other_locked_children_keep_no_plain_lock_waiting(void)
+{
+    begin();
+    TAKEN(lab_create_parents(l, 0, "/s/permit-of-mine"));
+    TAKEN(lab_create_parents(l, 0, "/s/t/permit-1-of-1"));
+    TAKEN(lab_acquire(l, 1, 1, "/s/permit-of-mine"));
+    TAKEN(lab_acquire(l, 2, 1, "/s/t/permit-1-of-1"));
+    TAKEN(drain(3, ALONE, false));
+    lab_release(l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -303,6 +382,10 @@ int main(int argc, char **argv)
         TEST(test_semaphore__a_permit_is_exclusive_has_no_content_and_is_not_ephemeral),
         TEST(test_semaphore__a_shared_stop_does_not_pass_a_waiter_from_before_the_applicants),
         TEST(test_semaphore__a_release_that_lets_many_in_is_heavy),
+        TEST(test_semaphore__a_plain_lock_waits_for_the_permits_and_nobody_is_admitted),
+        TEST(test_semaphore__shared_locks_wait_for_the_delay_of_a_dead_permit),
+        TEST(test_semaphore__admissions_resume_when_a_plain_lock_gives_up),
+        TEST(test_semaphore__other_locked_children_keep_no_plain_lock_waiting),
     };
     return run_suite("state_semaphore", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

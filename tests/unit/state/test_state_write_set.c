@@ -213,6 +213,7 @@ static void run(uint64_t seed)
     struct world *w = check_calloc(1, sizeof *w);
     script_init(&w->script, seed);
     w->script.locks_make_nodes = seed > SEEDS;
+    w->script.uses_level_7 = seed % 3 != 0;
     w->crowded = seed % 2 == 0;
     w->state = state_new(lab_cell);
     lab_limit_history(w->state, LAB_HISTORY_BYTES);

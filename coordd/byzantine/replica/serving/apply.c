@@ -102,6 +102,8 @@ static void run_over(struct bft_replica *r, const struct input *in)
         command.op_case = COORD__V1__COMMAND__OP_END_LOCK_DELAY;
         command.end_lock_delay = &delay;
     }
+    upgrade_adopt(r);
+    link_stamp(&r->service, &command);
     run(r, &command);
 }
 

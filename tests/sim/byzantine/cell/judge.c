@@ -65,6 +65,17 @@ static bool is_short(const struct decided *d)
     return bft_count(members) >= 2;
 }
 
+static void stamp_acquire(const struct cell *c, const Coord__V1__Write *w,
+                          Coord__V1__Command *command)
+{
+    bool campaigns = w->acquire->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
+
+    if (w->stops_admissions || (campaigns && c->judge.level >= LEVEL_HOLDERS))
+        command->level = c->judge.level;
+    command->creates_node = w->creates_node && c->judge.level >= LEVEL_0_5;
+    command->awaits_permits = w->awaits_permits && c->judge.level >= LEVEL_HOLDERS;
+}
+
 static void apply_writes(struct cell *c, struct decided *d, uint64_t session,
                          const Coord__V1__SessionRequest *m)
 {
@@ -90,9 +101,9 @@ static void apply_writes(struct cell *c, struct decided *d, uint64_t session,
             if (c->judge.level == 0 &&
                 (command.acquire->transient || command.acquire->permits != 0))
                 continue;
-            command.level = m->requests[i]->write->stops_admissions ? c->judge.level : 0;
-            command.creates_node =
-                m->requests[i]->write->creates_node && c->judge.level >= LEVEL_0_5;
+            stamp_acquire(c, m->requests[i]->write, &command);
+        } else if (c->judge.level >= LEVEL_HOLDERS) {
+            command.level = c->judge.level;
         }
         command.pins = c->judge.level >= LEVEL_0_5;
         if (!is_short(d) || command_allowed_when_full(&command))
@@ -220,6 +231,7 @@ static bool apply_over(struct cell *c, const struct input *in)
         command.op_case = COORD__V1__COMMAND__OP_END_LOCK_DELAY;
         command.end_lock_delay = &delay;
     }
+    command.level = c->judge.level;
     model_apply(&c->sim.model, &command);
     return true;
 }

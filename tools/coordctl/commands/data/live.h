@@ -1,8 +1,5 @@
 /* live.h - the nodes that belong to running programs. They are no settings: an old copy of them
- * would bring back a former leader's address, or run a finished job again.
- *
- * Nothing in the cell tells the value of a leader that has died from a setting that was locked, so
- * that value counts as a setting. */
+ * would bring back a former leader's address, or run a finished job again. */
 #ifndef COORDCTL_COMMANDS_DATA_LIVE_H
 #define COORDCTL_COMMANDS_DATA_LIVE_H
 
