@@ -13,7 +13,7 @@ extern "C" {
 #define COORD_NOTE_BYTES_MAX 256
 
 /* Hands a lock over to the cell, which holds it for @keep_ms from now. Like coord_unlock, it frees
- * @lock whatever the result; a lock that is not kept is released.
+ * @lock whatever the result; a lock that is not kept is released. See also COORD_TO_KEEP.
  *
  * @note           UTF-8 for listings, or NULL.
  * @ret_sequencer  names the kept lock; free it with coord_free. It differs from the sequencer of

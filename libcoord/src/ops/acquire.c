@@ -123,6 +123,7 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
     write.op_case = COORD__V1__WRITE__OP_ACQUIRE;
     write.acquire = &m;
     write.stops_admissions = !wish->in_turn;
+    write.awaits_permits = !wish->in_turn && !wish->to_keep;
     /* A handle without an instance asks by path, so the acquire may create a missing node. */
     write.creates_node = c->node->instance == 0;
     call_then(c, hand_out);
@@ -134,8 +135,11 @@ coord_error lock_acquire(struct call *c, const struct lock_wish *wish)
 
 struct lock_wish lock_wish_of(const coord_lock_options *o, bool wait)
 {
-    return (struct lock_wish){
-        .wait = wait, .shared = o->shared, .transient = o->transient, .delay_ms = o->delay_ms};
+    return (struct lock_wish){.wait = wait,
+                              .shared = o->shared,
+                              .transient = o->transient,
+                              .to_keep = (o->flags & COORD_TO_KEEP) != 0,
+                              .delay_ms = o->delay_ms};
 }
 
 coord_error lock_options_check(const coord_lock_options *o)
@@ -144,6 +148,8 @@ coord_error lock_options_check(const coord_lock_options *o)
         return fail(COORD_ERR_INVALID, "options: size does not match coord_lock_options");
     if (o->delay_ms > DELAY_MS_MAX)
         return fail(COORD_ERR_INVALID, "options: delay_ms is above %d", DELAY_MS_MAX);
+    if ((o->flags & ~(uint64_t)COORD_TO_KEEP) != 0)
+        return fail(COORD_ERR_INVALID, "options: flags has an unknown bit");
     if (o->try_deadline_ms < COORD_FOREVER)
         return fail(COORD_ERR_INVALID, "options: try_deadline_ms is negative");
     return COORD_OK;

@@ -83,6 +83,7 @@ struct lock_wish {
     uint32_t delay_ms;
     uint32_t permits; /* if not 0, c->node is the call's own and gets the granted permit's path */
     bool in_turn;     /* do not overtake those who wait for a permit */
+    bool to_keep;     /* do not wait for the holders of permits */
     bool elects;
     bool withheld;        /* lock_acquire leaves lock_hand_out to its caller */
     struct slice content; /* an election's value, which is written with the grant */

@@ -73,6 +73,13 @@ class Basics(package.Connected):
         c.unlock(c.lock("/orders/1", transient=True).grant().keep(60))
         self.assertFalse(c.exists("/orders"))
 
+    def test_only_a_lock_that_is_to_be_kept_does_not_wait_for_permits(self):
+        with self.c.semaphore("/paused", 2):
+            self.assertRaises(coord.LockHeld, self.c.lock("/paused").grant, timeout=0)
+            kept = self.c.lock("/paused", to_keep=True).grant(timeout=0).keep(60)
+            self.assertRaises(coord.LockHeld, self.c.semaphore("/paused", 2).grant, timeout=0)
+            self.c.unlock(kept)
+
     def test_an_expiry_reaches_grants_listeners_the_log_and_watches_that_resume(self):
         states = queue.Queue()
         self.c.add_listener(lambda state: states.put((state, state == "safe" and self.c.exists("/"))))

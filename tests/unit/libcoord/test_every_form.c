@@ -160,8 +160,8 @@ static const coord_read_options cached = {sizeof cached, COORD_CACHED};
 static const coord_read_options stale = {sizeof stale, COORD_STALE};
 static const coord_write_options ephemeral = {.size = sizeof ephemeral,
                                               .flags = COORD_CREATE | COORD_EPHEMERAL};
-static const coord_lock_options shared = {sizeof shared, true, 0, 0, false};
-static const coord_lock_options delayed = {sizeof delayed, false, 1, 0, false};
+static const coord_lock_options shared = {sizeof shared, true, 0, 0, false, 0};
+static const coord_lock_options delayed = {sizeof delayed, false, 1, 0, false, 0};
 static const coord_watch_options present = {sizeof present,
                                             COORD_WATCH_CONTENT | COORD_WATCH_PRESENT, 0};
 static const coord_acl_entry all = {"anyone", COORD_RIGHT_ADMIN};

@@ -477,7 +477,7 @@ static struct opened open_everything(atomic_int *events)
     coord_node *other = open_node(o.other_session, "/fork/other");
     CU_ASSERT_EQUAL(coord_lock_acquire(other, DEADLINE_MS, &o.other_lock), COORD_OK);
     for (int i = 0; i < 2; i++) {
-        const coord_lock_options shared = {sizeof shared, true, 0, 0, false};
+        const coord_lock_options shared = {sizeof shared, true, 0, 0, false, 0};
         coord_node *node;
         CU_ASSERT_FATAL(coord_open(o.session, "/shared", COORD_CREATE, DEADLINE_MS, &node) ==
                         COORD_OK);
