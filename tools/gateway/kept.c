@@ -100,6 +100,7 @@ static void acquire(struct taking *t, int64_t wait_ms)
 {
     const char *path = t->x->request.path;
     coord_lock_options options = COORD_LOCK_OPTIONS_INIT;
+    options.flags = COORD_TO_KEEP;
     options.try_deadline_ms = gateway.deadline_ms;
     if (t->is_withdrawn)
         fail(t, COORD_ERR_CANCELLED, "the wait was cancelled");

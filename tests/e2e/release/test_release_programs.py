@@ -147,7 +147,7 @@ rm -r {}
 lock --transient {}/order -- {coordctl} stat {}/order -o json
 stat {}/order
 lock --transient {}/order -- {coordctl} lock --try --transient {}/order -- true
-lock --limit 2 {}/permits -- {coordctl} lock {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
+lock {}/permits -- {coordctl} lock --try --limit 2 {}/permits -- true
 rm -r {}
 setup {file}.prod --name prod a.example b.example c.example -o json
 setup {file}.prod a.example b.example c.example -o json
