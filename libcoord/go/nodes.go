@@ -19,8 +19,8 @@ type Node struct {
 type Child struct {
 	Node
 	Name string
-	// Held says whether somebody holds its lock. A service instance that has
-	// registered with [Cell.Lead] is alive while its node is held.
+	// Held says whether somebody holds its lock, or it is ephemeral. A service
+	// instance is alive while its node is held, however it has registered.
 	Held bool
 }
 

@@ -101,7 +101,7 @@ export interface Node {
 
 export interface Child extends Node {
   readonly name: string;
-  /** Somebody holds its lock. An instance that has registered with `lead` is alive while it is. */
+  /** Somebody holds its lock, or it is ephemeral. A service instance is alive while it is held. */
   readonly held: boolean;
 }
 

@@ -29,9 +29,10 @@ static struct list readings = {&readings, &readings};
 
 /* ---- answers ---- */
 
+/* A session holds an ephemeral node as it holds a lock. */
 static bool is_held(const coord_child *child)
 {
-    return child->stat.lock_exclusive || child->stat.lock_shared;
+    return child->stat.lock_exclusive || child->stat.lock_shared || child->stat.owner_session != 0;
 }
 
 /* Other changes of the cell must not alter it, so it leaves out the revision. */

@@ -151,8 +151,22 @@ class Holders(Case):
             listing = self.g.ask("GET", "/v1/children/services")
             self.assertEqual([child["held"] for child in listing["children"]], [True, True])
             watcher = self.g.send("GET", "/v1/children/services?wait_ms=50000", If_None_Match=listing.tag)
-        self.assertEqual([child["held"] for child in watcher.wait()["children"]], [False, True])
+        self.assertEqual([(child["held"], child["content"]) for child in watcher.wait()["children"]],
+                         [(False, ""), (True, "b:80")])
         self.assertLess(time.monotonic() - watcher.sent, 49)
+
+    def test_a_registered_instance_is_held_and_a_setting_is_not(self):
+        self.cell.ok("put", "--parents", "/mixed/setting", "1")
+        self.enterContext(self.cell.begin("register", "/mixed/instance", "a:80", "--check", "true"))
+        cell.until(lambda: "instance" in self.cell.ok("ls", "/mixed"), 20, "it has registered")
+        children = self.g.ask("GET", "/v1/children/mixed")["children"]
+        self.assertEqual({child["name"]: child["held"] for child in children}, {"instance": True, "setting": False})
+
+    def test_a_kept_lock_pauses_a_semaphore_at_once_and_a_plain_one_waits(self):
+        self.g.hold("/paused", limit=2)
+        self.assertIn("permit", self.g.claim("/paused", **{"try": True}).expect(409)["text"])
+        self.g.ask("POST", "/v1/kept", {"path": "/paused", "keep_ms": 60000}).expect(200)
+        self.g.claim("/paused", limit=2, **{"try": True}).expect(409)
 
 
 class Http(Case):
