@@ -9,6 +9,9 @@
 /* These functions print any error on stderr, and return the process's exit status. `storage` holds
  * the options that tests change. */
 int init_run(const struct init_config *config, const struct store_options *storage);
+/* Makes the list for the member record of a Byzantine cell's founder. */
+void init_list_founders(const struct store_identity *own, uint64_t epoch, uint32_t level,
+                        struct cell_config *ret);
 int set_addresses_run(const struct init_config *config, const struct store_options *storage);
 
 /* How a machine joins one kind of cell. */

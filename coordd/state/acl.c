@@ -116,6 +116,21 @@ struct acl *acl_put(struct state *s, struct slice path, const struct acl_entry *
     return list;
 }
 
+static struct acl_entry closed_entry(void)
+{
+    return (struct acl_entry){slice_of_string("anyone"), ACL_NONE};
+}
+
+void acl_close_root(struct state *s)
+{
+    const struct slice root = slice_of_string("/");
+    const struct acl_entry entry = closed_entry();
+    if (acl_find(s, root) != NULL)
+        return;
+    ledger_touch(&s->ledger, &acl_put(s, root, &entry, 1, s->revision)->record);
+    ledger_settle(s);
+}
+
 void acl_free(struct state *s, struct acl *list)
 {
     drop_entries(s, list);
@@ -175,5 +190,7 @@ const char *acl_check_all(const struct state *s)
             return "acl: revision";
         bytes += acl_bytes(l->path, l->entries, l->entries_count);
     }
-    return bytes == s->acls.bytes && bytes <= ACL_BYTES_MAX ? NULL : "acl: bytes";
+    const struct acl_entry closed = closed_entry();
+    size_t bytes_max = ACL_BYTES_MAX + acl_bytes(slice_of_string("/"), &closed, 1);
+    return bytes == s->acls.bytes && bytes <= bytes_max ? NULL : "acl: bytes";
 }

@@ -5,7 +5,8 @@
  * A change of a list takes a revision, whose only event is STATE_EVENT_ACL.
  *
  * Invariants: a list has 1 to ACL_ENTRIES_MAX entries with distinct patterns. Its revision is not
- * above the cell's. All lists together count for at most ACL_BYTES_MAX. */
+ * above the cell's. All lists together count for at most ACL_BYTES_MAX, besides the one of
+ * acl_close_root. */
 #ifndef COORD_STATE_ACL_H
 #define COORD_STATE_ACL_H
 
@@ -66,6 +67,9 @@ struct acl_verdict {
 
 /* True if the cell has any access list. Without one, a right at a path is needed only to set the
  * first list. */
+/* Gives "/" the list anyone=none, which admits only operators, unless it has a list. This is for
+ * the first state of a cell or an epoch, so it takes no revision and causes no event. */
+void acl_close_root(struct state *s);
 bool acl_any(const struct state *s);
 struct acl_verdict acl_judge(const struct state *s, const char *principal, struct slice path);
 bool acl_allows(const struct state *s, const char *principal, struct slice path,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
 #include "coordd/byzantine/replica/members/key_set.h"
@@ -13,12 +14,16 @@
 #include "coordd/os/clock.h"
 #include "coordd/os/random.h"
 #include "coordd/os/say.h"
+#include "coordd/state/acl.h"
 #include "coordd/state/byzantine/links.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "libcoord/cert/cert.h"
 
 enum { CLOCK_SKEW_S = 60, EPOCH_AGE_S_MAX = 3600, FINGERPRINT_BYTES = 8 };
+/* Raise it when a restore makes another state of the same inputs. Members that different releases
+ * have restored then ignore each other. */
+enum { RESTORE_RULES = 1 };
 
 /* ---- the arguments ---- */
 
@@ -94,6 +99,7 @@ static void set_start(struct key_set *key_set, const struct byzantine_restore *c
     EVP_MD_CTX *digest = EVP_MD_CTX_new();
     struct buffer given = BUFFER_INIT;
     CHECK(digest != NULL && EVP_DigestInit_ex2(digest, EVP_sha256(), NULL));
+    buffer_put_u8(&given, RESTORE_RULES);
     buffer_put_u64(&given, c->epoch);
     buffer_put_u64(&given, key_set->slot);
     buffer_put_u32(&given, c->common.wait_ms);
@@ -148,7 +154,6 @@ static int64_t pause_ms(const struct byzantine_restore *c)
 
 static void list_members(struct new_epoch *n, const struct byzantine_restore *c, uint64_t slot)
 {
-    struct cell_config *list = &n->record.list;
     n->identity.byzantine = true;
     n->identity.self = (uint32_t)c->id;
     n->identity.incarnation = random_incarnation();
@@ -156,17 +161,8 @@ static void list_members(struct new_epoch *n, const struct byzantine_restore *c,
     memcpy(n->identity.members, c->members, sizeof n->identity.members);
     n->record.level = state_level(n->salvage.state);
     n->record.chosen = slot;
-    *list = (struct cell_config){.epoch = c->epoch,
-                                 .version = 1,
-                                 .voters_slot = slot,
-                                 .level = LEVEL_BOUNDS,
-                                 .next_id = BFT_MEMBERS + 1};
-    for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
-        /* The list needs an incarnation for each voter, and any will do. */
-        list->members[i] = (struct cell_member){
-            .id = i + 1, .role = MEMBER_VOTER, .incarnation = n->identity.incarnation};
-        memcpy(list->members[i].address, c->members[i].address, sizeof list->members[i].address);
-    }
+    init_list_founders(&n->identity, c->epoch, LEVEL_BOUNDS, &n->record.list);
+    n->record.list.voters_slot = slot;
 }
 
 static void plan(struct new_epoch *n, const struct byzantine_restore *c,
@@ -183,6 +179,7 @@ static void plan(struct new_epoch *n, const struct byzantine_restore *c,
         state_begin_epoch(n->salvage.state, &(struct epoch_terms){.epoch = c->epoch,
                                                                   .cell = n->identity.cell,
                                                                   .wait_ms = c->common.wait_ms});
+    acl_close_root(n->salvage.state);
     key_set_encode(key_set, &bytes);
     state_set_key_set(n->salvage.state, buffer_slice(&bytes));
     buffer_release(&bytes);

@@ -80,7 +80,7 @@ static inline struct bft_replica *bft_replica_of(const struct engine *e)
 
 /* config->members must be the five members. durable->items are copied. A machine that replaces
  * another has a `joined_slot` in the list of durable->record, and its own key among the founders.
- */
+ * The list of a founder names the feature level at which its cell begins. */
 MUST_USE enum err bft_replica_new(const struct replica_config *config,
                                   const struct bft_replica_config *bft_config,
                                   const struct replica_durable *durable, struct bft_replica **ret,

@@ -117,7 +117,8 @@ struct bft_replica {
     struct engine engine; /* must be first */
     struct replica_config config;
     struct bft_replica_config bft_config;
-    uint32_t self; /* this member's index, from 0 */
+    uint32_t self;        /* this member's index, from 0 */
+    uint32_t first_level; /* that of the list in its member record, or 0; see loading.c */
     const char *halt;
 
     struct effects *out; /* the effects of the current step */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "coordd/byzantine/replica/inner.h"
+#include "coordd/state/acl.h"
 #include "libcoord/base/check.h"
 
 /* ---- key sets ---- */
@@ -19,7 +20,13 @@ static bool adopt_key_set(struct bft_replica *r)
     return true;
 }
 
-/* Gives the state the founders' key set, unless a checkpoint has been loaded. */
+/* Makes the cell's first state, unless a checkpoint has been loaded. It has the founders' key set.
+ * If the directory names the level at which the cell begins, the state is at that level, and
+ * closed. That level is hashed with the keys, so founders with different first states ignore each
+ * other.
+ *
+ * Invariant RL2: such a cell has a list on "/" before its first block, so no leader can order a
+ * request ahead of that list. */
 static void found_unless_loaded(struct bft_replica *r)
 {
     const struct bft_crypto *crypto = &r->bft_config.crypto;
@@ -28,11 +35,19 @@ static void found_unless_loaded(struct bft_replica *r)
     if (state_key_set(r->state).length > 0)
         return;
     memcpy(first.keys, r->bft_config.founders, sizeof first.keys);
-    crypto->hash(crypto->context, slice_of(first.keys, sizeof first.keys), &first.start);
+    buffer_clear(&r->scratch);
+    buffer_put(&r->scratch, first.keys, sizeof first.keys);
+    if (r->first_level >= LEVEL_HOLDERS)
+        buffer_put_u32(&r->scratch, r->first_level);
+    crypto->hash(crypto->context, buffer_slice(&r->scratch), &first.start);
     buffer_clear(&r->scratch);
     key_set_encode(&first, &r->scratch);
     state_set_key_set(r->state, buffer_slice(&r->scratch));
     CHECK(adopt_key_set(r));
+    if (r->first_level < LEVEL_HOLDERS)
+        return;
+    state_set_level(r->state, r->first_level);
+    acl_close_root(r->state);
 }
 
 /* ---- life ---- */
@@ -66,6 +81,7 @@ static void list_members(struct bft_replica *r, const struct replica_durable *du
         const struct cell_member *self = cell_find(&record.list, r->config.self);
 
         list->epoch = record.list.epoch;
+        r->first_level = record.list.level;
         r->reconfiguration.joins = self != NULL && self->joined_slot != 0;
     }
     for (uint32_t i = 0; i < BFT_MEMBERS; i++) {
@@ -212,6 +228,8 @@ void bft_replica_loaded(struct bft_replica *r, int64_t now_ns)
     struct bft_stored stored = {.items = items};
 
     found_unless_loaded(r);
+    CHECK(r->first_level < LEVEL_HOLDERS ||
+          acl_find(r->state, slice_of_string("/")) != NULL); /* RL2 */
     upgrade_adopt(r);
     reconfiguration_loaded(r);
     r->now_ns = now_ns;

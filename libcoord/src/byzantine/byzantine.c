@@ -104,7 +104,8 @@ static const struct {
                             "restore it like them, or replace it"},
     [ABSENCE_OTHER_START] =
         {"state",
-         "takes no part, because it began with another members.pem or backup than the others",
+         "takes no part, because it began with another members.pem, backup or release than the "
+         "others",
          "keep DIR/tls, which has its only key; delete the rest of DIR, and make it again with "
          "their files"},
     [ABSENCE_NO_STATE] = {"state", "takes no part until it has fetched the state",

@@ -180,6 +180,7 @@ class StolenAuthority(Scene):
 class Files(Scene):
     def setUp(self):
         own = self.cell = self.enterContext(byzantine.Byzantine())
+        own.ok("acl", "set", "/", "known=write")
         self.bob = own.certs.user("bob the builder")
         self.root_line, self.bob_line = pin(own.tls), pin(self.bob)
 

@@ -56,6 +56,7 @@ class Limits(unittest.TestCase):
 
     def test_a_revocation_list_at_one_server_splits_nothing(self):
         alice = str(self.cell.certs.user("alice"))
+        self.cell.ok("acl", "set", "/by-alice", "alice=write")
         self.cell.certs.ok("revoke", "alice")
         shutil.copy(self.cell.certs.dir / "crl.pem", os.path.join(self.cell.server(5).directory, "tls"))
         self.await_warning("the revocation lists of members")

@@ -99,6 +99,7 @@ class Replace(unittest.TestCase):
                    "a key that is not admitted is refused")
         cell.until(lambda: "member 5 is down" in own.ctl("--deadline", "1s", *order).stderr, LONG_S,
                    "the missing witness is named")
+        own.ok("--deadline", f"{LONG_S}s", "acl", "set", "/", "ann=admin")
         own.tls = str(own.certs.user("ann"))
         self.assertIn("only an operator", own.ctl("--deadline", f"{LONG_S}s", *order).stderr)
         self.assertEqual(own.term(), 2)

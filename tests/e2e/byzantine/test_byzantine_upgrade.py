@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import signal
 import subprocess
 import threading
 import unittest
@@ -42,6 +43,8 @@ class Upgrade(unittest.TestCase):
         OLD.build()
         own = self.cell = self.enterContext(byzantine.Byzantine({}, ("--level-after", "never"), OLD.coordd))
         sequencer = self.old_client("lock", "--ttl", "30s", "/held").line()
+        leader = self.old_client("elect", "--ttl", "12s", "/primary", "--value", "old")
+        leader.line()
         shell = self.old_client("--ttl", "30s", "--deadline", "60s", stdin=subprocess.PIPE)
         stop = threading.Event()
         load = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.count, shell, stop)
@@ -61,12 +64,19 @@ class Upgrade(unittest.TestCase):
         stop.set()
         self.assertGreater(load.result(), 0)
         self.assertEqual(own.ok("check", sequencer), "held\n")
+        own.ok("--tls-dir", str(own.certs.user("bob")), "put", "/open", "1")  # it keeps its rights
+        done = own.ctl("doctor")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("/ has no access list", done.stdout)
+        leader.signal(signal.SIGKILL)
+        cell.until(lambda: own.ok("get", "-o", "raw", "/primary") == "", 60, "the value ends with its session")
         own.wait_agree()
         for server in own.servers:
             self.assertNotIn("differs from", server.said())
 
     def test_no_operator_overrides_the_hold_of_a_party(self):
-        own = self.cell = self.enterContext(contextlib.closing(byzantine.Byzantine()))
+        OLD.build()
+        own = self.cell = self.enterContext(contextlib.closing(byzantine.Byzantine(founder=OLD.coordd)))
         own.init()
         own.launch(own.server(5), "--level-after", "never")
         own.start()
@@ -78,13 +88,14 @@ class Upgrade(unittest.TestCase):
 
     def test_a_new_cell_has_transient_locks_and_admits_to_semaphores(self):
         own = self.cell = self.enterContext(byzantine.Byzantine())
-        cell.until(lambda: own.ok("level").startswith(f"level {cell.LEVEL}"), 20, "the five have met")
+        self.assertEqual(own.json("status")["level"], cell.LEVEL)
         own.ok(*TRANSIENT)
         self.assertNotIn("order", own.ok("ls", "/"))
         self.enterContext(own.begin("lock", "--limit", "1", "/pool")).line()
         self.enterContext(own.begin("lock", "--limit", "1", "/pool"))
         own.wait_in_line("/pool")
-        own.ok("lock", "--wait", "20s", "/pool", "--", "true")  # a stop passes the waiter
+        self.refused("permit", "lock", "--try", "/pool", "--", "true")
+        own.ok("lock", "--wait", "20s", "--keep", "1h", "/pool")  # a stop passes the waiter
         self.refused("all five members", "level", "raise", "--without", "3")
         own.ok("acl", "set", "/", "known=write")
         own.tls = str(own.certs.user("bob"))

@@ -137,7 +137,7 @@ class Features(Checks):
     def test_access_lists_hold_for_the_principal_of_the_connection(self):
         alice = ("--tls-dir", str(self.cell.certs.user("alice")))
         self.cell.ok("put", "--parents", "/team/plan", "secret")
-        self.assertIn("an operator's folder", self.cell.ctl(*alice, "acl", "set", "/team", "alice=admin").stderr)
+        self.assertIn("alice has none", self.cell.ctl(*alice, "acl", "set", "/team", "alice=admin").stderr)
         self.cell.ok("acl", "set", "/team", "alice=read")
         self.assertEqual(self.cell.ok(*alice, "get", "/team/plan").strip(), "secret")
         denied = self.cell.ctl(*alice, "put", "/team/plan", "mine")

@@ -98,11 +98,12 @@ class Page(manual.Page):
         (self.folder / "certs").symlink_to(own.certs.dir)
         shutil.copy(own.certs.dir / "members.pem", self.folder)
         known_to_the_ca = shutil.copytree(own.certs.user("alice", "--operator"), self.folder / "old")
+        own.ok("acl", "set", "/held", "carol=lock")
+        own.ok("put", "/greeting", "hello")
         self.use(own.certs.user("carol"))
         own.tls = os.environ["COORD_TLS"]
         users = self.folder / "users.txt"
         users.write_text(own.ok("cert", "pin", own.tls))
-        own.ok("put", "/greeting", "hello")
         holder = self.enterContext(own.begin("lock", "--ttl", "30s", "/held"))
         sequencer, run = holder.line(0, 60), self._run
 

@@ -130,6 +130,7 @@ class OtherCells(Case):
 
     def test_a_byzantine_cell(self):
         self.cell = self.enterContext(byzantine.Byzantine())
+        self.cell.ok("acl", "set", "/", "payments=write")
         self.cell.certs.user("payments")
         self.hold(str(self.cell.certs.age("payments", 3)))
         self.reports("payments")

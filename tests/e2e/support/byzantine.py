@@ -18,18 +18,20 @@ def kinds() -> list[str]:
 
 
 class Byzantine(cell.Cell):
-    """`liars` maps member ids to their lies, separated by blanks. Commands run as an operator."""
+    """`liars` maps member ids to their lies, separated by blanks. Commands run as an operator.
+    The directories are made by `founder`, which is `program` unless it is given."""
 
     def __init__(self, liars: Mapping[int, str] | None = None, options: tuple[str, ...] = (),
-                 program: str = cell.COORDD, port: int | None = None) -> None:
+                 program: str = cell.COORDD, port: int | None = None, founder: str | None = None) -> None:
         super().__init__(5, program=program, options=SMALL + options, port=port)
+        self.founder = founder or program
         self.liars = dict(liars or {})
         self.certs = secure.Certs(self.top, "byzantine")
         self.tls = str(self.certs.user("root", "--operator"))
 
     def init(self) -> None:
         for server in self.servers:
-            server.init(self.cell_id, self.members, self.name, "--byzantine")
+            server.init(self.cell_id, self.members, self.name, "--byzantine", program=self.founder)
             self.certs.install(server.id, server.directory)
 
     def launch(self, server: cell.Server, *options: str) -> None:
