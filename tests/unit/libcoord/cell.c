@@ -167,6 +167,11 @@ bool cell_start_steady(struct cell *c)
     return start_or_complain(c, "lease_ms = 5000\n");
 }
 
+bool cell_start_held(struct cell *c)
+{
+    return start_or_complain(c, "lease_ms = 5000\nlevel_after = never\n");
+}
+
 static pid_t *member_pid(struct cell *c, uint32_t member)
 {
     pid_t *again = &c->again[member - 1];

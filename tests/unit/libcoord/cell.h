@@ -23,6 +23,8 @@ struct cell {
 bool cell_start(struct cell *c);
 /* For a test that is not about elections: a long lease keeps the leader on a busy machine. */
 bool cell_start_steady(struct cell *c);
+/* The same at feature level 6, where only the library clears the value of a campaign. */
+bool cell_start_held(struct cell *c);
 /* Ends every process and removes the directory. */
 void cell_stop(struct cell *c);
 /* Members are numbered from 1. */

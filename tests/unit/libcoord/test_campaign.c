@@ -301,7 +301,7 @@ int main(int argc, char **argv)
         TEST(test_campaign__revoked_before_it_returns_it_clears_only_its_own_value),
         TEST(test_campaign__a_brief_plain_lock_is_not_observed_as_a_leader),
     };
-    if (!cell_start_steady(&cell))
+    if (!cell_start_held(&cell))
         return EXIT_FAILURE;
     int result = run_suite("campaign", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -257,7 +257,7 @@ int main(int argc, char **argv)
         TEST(test_ordering__a_chain_of_cache_hits_does_not_hold_the_loop),
         TEST(test_ordering__the_last_ephemeral_set_of_a_path_wins),
     };
-    if (!cell_start_steady(&cell))
+    if (!cell_start_held(&cell))
         return EXIT_FAILURE;
     CHECK(coord_client_open(cell.endpoints, NULL, &other_client) == COORD_OK);
     CHECK(coord_session_open(other_client, NULL, &other) == COORD_OK);
