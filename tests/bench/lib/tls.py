@@ -15,7 +15,7 @@ def for_coord(coordctl: str, folder: str, directories: list[str], *flags: str) -
     """Installs a certificate in each member's directory. Returns the client's folder."""
     ids = [str(i + 1) for i in range(len(directories))]
     _run(coordctl, "cert", "new", folder, *(flags or ("--members", ",".join(ids))))
-    _run(coordctl, "cert", "user", folder, "bench")
+    _run(coordctl, "cert", "user", folder, "bench", *(["--operator"] if "--byzantine" in flags else []))
     for number, directory in zip(ids, directories):
         shutil.copytree(f"{folder}/member-{number}", f"{directory}/tls")
     return f"{folder}/bench"
