@@ -58,13 +58,15 @@ static enum store_result open_copy(int from, struct backup_file **ret, char *why
     for (size_t i = 0; i < ENDINGS_COUNT; i++)
         if (sigaction(endings[i], NULL, &before[i]) == 0 && before[i].sa_handler != SIG_IGN)
             (void)sigaction(endings[i], &deleting, NULL);
-    enum store_result r = STORE_FAILED;
+    enum store_result r;
     int to = mkostemp(copy_path, O_CLOEXEC);
-    if (to >= 0 && copy(from, to))
+    if (to >= 0 && copy(from, to)) {
         r = backup_file_open(copy_path, ret, why, why_bytes);
-    else
+    } else {
+        r = errno == ENOSPC || errno == EDQUOT ? STORE_FULL : to < 0 ? STORE_DENIED : STORE_FAILED;
         (void)snprintf(why, why_bytes, "cannot copy it to %.100s ($TMPDIR): %s", directory,
                        strerror(errno));
+    }
     if (to >= 0) {
         (void)unlink(copy_path);
         (void)close(to);

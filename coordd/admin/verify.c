@@ -64,11 +64,12 @@ static enum store_result check_state(struct verifier *v, uint64_t slot, struct s
     return STORE_CORRUPT;
 }
 
-/* Prints the error and returns the exit status. */
+/* Prints the error and returns the exit status. A destroyed header looks like a foreign file, and a
+ * directory with another member's state.db is of no use either. */
 static int report(const char *path, enum store_result r, const char *why)
 {
-    bool unchecked = r == STORE_LOCKED || r == STORE_DENIED || r == STORE_FULL;
-    return say_error(unchecked ? exit_for_store(r) : COORDD_EXIT_CORRUPT, "%s: %s", path, why);
+    bool is_damage = r == STORE_FOREIGN || r == STORE_MISMATCH;
+    return say_error(is_damage ? COORDD_EXIT_CORRUPT : exit_for_store(r), "%s: %s", path, why);
 }
 
 /* ---- a backup ---- */
@@ -78,7 +79,7 @@ static enum store_result check_backup(struct verifier *v, struct backup_file *fi
     const struct backup_info *info = backup_file_info(file);
 
     if (info->level > LEVEL_LATEST)
-        return conclude(v, STORE_MISMATCH, "the backup's feature level needs a newer coordd");
+        return conclude(v, STORE_OTHER_FORMAT, "the backup's feature level needs a newer coordd");
     v->state = state_new(info->cell);
     v->records_total = info->records_count;
     enum store_result r = backup_file_read(file, load_record, v, v->why, sizeof v->why);

@@ -62,8 +62,10 @@ static enum store_result check_bytes(int fd, bool *ret_is_plain, char *why, size
     struct stat found;
     struct seal seal;
 
-    if (fstat(fd, &found) != 0 || !S_ISREG(found.st_mode))
-        return damaged("not a regular file", why, why_bytes);
+    if (fstat(fd, &found) != 0 || !S_ISREG(found.st_mode)) {
+        store_say(why, why_bytes, "not a regular file");
+        return STORE_NOT_INITIALISED;
+    }
     if (found.st_size == 0)
         return damaged("the file is empty", why, why_bytes);
     if (pread(fd, header, sizeof header, 0) < 0)
@@ -87,7 +89,7 @@ static enum store_result check_bytes(int fd, bool *ret_is_plain, char *why, size
         return STORE_OK;
     store_say(why, why_bytes, "the backup has format %u; this version reads only format %d",
               header_number(header + HEADER_VERSION), BACKUP_FORMAT);
-    return STORE_MISMATCH;
+    return STORE_OTHER_FORMAT;
 }
 
 static struct slice column(sqlite3_stmt *row, int index)
@@ -123,7 +125,8 @@ static void take_info(sqlite3_stmt *row, void *context)
 static enum store_result unreadable(int rc, const char *table, char *why, size_t why_bytes)
 {
     store_say(why, why_bytes, "cannot read the table `%s`: %s", table, sqlite3_errstr(rc));
-    return rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN ? STORE_FAILED : STORE_CORRUPT;
+    return rc == SQLITE_IOERR || rc == SQLITE_CANTOPEN || rc == SQLITE_NOMEM ? STORE_FAILED
+                                                                             : STORE_CORRUPT;
 }
 
 /* Opens a plain backup, and takes ownership of `fd`. */
@@ -146,8 +149,12 @@ enum store_result backup_file_open(const char *path, struct backup_file **ret, c
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not block */
 
-    if (fd < 0)
-        return store_say_errno(why, why_bytes, "open", "the file");
+    if (fd < 0) {
+        bool is_missing = errno == ENOENT || errno == ENOTDIR;
+        enum store_result problem = store_say_errno(why, why_bytes, "open", "the file");
+
+        return is_missing ? STORE_NOT_INITIALISED : problem;
+    }
     bool is_plain = false;
     enum store_result r = check_bytes(fd, &is_plain, why, why_bytes);
     if (is_plain)

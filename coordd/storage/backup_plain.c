@@ -57,7 +57,7 @@ enum store_result backup_plain_read(int fd, checkpoint_take_record *take, void *
     } else if (r.header.format > PLAIN_BACKUP_FORMAT) {
         store_say(why, why_bytes, "the backup has format %u; this version reads only format %d",
                   r.header.format, PLAIN_BACKUP_FORMAT);
-        result = STORE_MISMATCH;
+        result = STORE_OTHER_FORMAT;
     } else if (!t.stopped && !(good && plain_backup_is_whole(&r))) {
         store_say(why, why_bytes, "the backup's header or a record is malformed");
         result = STORE_CORRUPT;

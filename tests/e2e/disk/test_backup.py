@@ -2,6 +2,7 @@
 """coordctl backup, coordd verify and scheduled backups, with real servers."""
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import re
@@ -19,7 +20,7 @@ from support import cell, manual, small_disk, wire
 from support.forwarding import Forwarder
 from support.saved_state import mark
 
-CORRUPT, LOCKED, UNREACHABLE = 13, 14, 69
+MISSING, LATER, CORRUPT, LOCKED, UNREACHABLE = 11, 12, 13, 14, 69
 INVALID, THROTTLED, UNAVAILABLE = 1, 16, 22
 NO_MOUNTS = small_disk.be_apart()
 
@@ -254,11 +255,19 @@ class Download(Case):
         self.assertEqual(self.cell.ok("get", "/ready"), "1\n")
 
 
+def sealed(backup):
+    """With the checksum of docs/internals/storage-format.md."""
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
+    xxh3.restype, xxh3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64]
+    seal = 0
+    for page in backup[:4096], backup[4096:8184], *(backup[at:at + 4096] for at in range(8192, len(backup), 4096)):
+        seal = xxh3(page, len(page), seal)
+    return backup[:8184] + seal.to_bytes(8, "little") + backup[8192:]
+
+
 class Verify(Case):
     def test_damaged_and_foreign_files_are_refused(self):
         self.begin(1)
-        self.verify(self.file, CORRUPT, "No such file")
-        self.verify(self.folder, CORRUPT, "not a data directory")
         self.back_up()
         good = self.file.read_bytes()
         for data, text in ((b"", "empty"), (good[:-1], "cut off"), (good + b"\0", "checksum"),
@@ -268,6 +277,24 @@ class Verify(Case):
             self.file.write_bytes(data)
             self.verify(self.file, CORRUPT, text)
             self.assertEqual(contents(self.folder), {self.file.name: data})
+
+    def test_what_could_not_be_checked_is_not_called_damaged(self):
+        self.begin(1)
+        self.verify(self.file, MISSING, "No such file")
+        self.verify(self.folder / "not-mounted/file", MISSING, "No such file")
+        self.verify(self.folder, MISSING, "not a data directory")
+        self.verify("/dev/null", MISSING, "not a regular file")
+        self.back_up()
+        good = self.file.read_bytes()
+        done = cell.run(["sh", "-c", 'TMPDIR="$1.missing" "$0" verify - <"$1"', cell.COORDD, self.file])
+        self.assertEqual(done.returncode, 23, done.stderr)
+        self.file.write_bytes(sealed(good[:60] + (100).to_bytes(4, "big") + good[64:]))
+        self.verify(self.file, LATER, "has format 100")
+        self.file.write_bytes(good)
+        with contextlib.closing(sqlite3.connect(self.file)) as db, db:
+            db.execute("UPDATE backup SET level = 100")
+        self.file.write_bytes(sealed(self.file.read_bytes()))
+        self.verify(self.file, LATER, "needs a newer coordd")
 
     def test_a_directory_is_checked_and_not_changed(self):
         self.begin(1, options=("--reserve-mib", "0", "--wal-mib", "1"))
