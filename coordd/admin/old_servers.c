@@ -49,6 +49,12 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
             "%s still runs the cell %s, and has a leader. To replace that cell, stop its servers "
             "first; for a copy, use `coordd restore --clone`. Nothing was changed",
             address, n->identity.cell_name);
+    if (sharing == PROBE_UNTRUSTED)
+        return say_error(COORDD_EXIT_REFUSED,
+                         "%s is up, and tells only a member whether it still runs the cell; give "
+                         "this machine's --config, or its --tls-dir and --seat. If no old server "
+                         "runs the cell, give --old-stopped instead. Nothing was changed",
+                         address);
     if (n->former->memory) /* its survivors empty themselves */
         return COORDD_EXIT_OK;
     if (sharing == PROBE_SHARES || (sharing == PROBE_KEEPS && !is_own))
@@ -56,15 +62,6 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
                          "%s still %s the cell %s, so a lock could have two holders; first run "
                          "`coordd cell remove --dir DIR` there. Nothing was changed",
                          address, sharing == PROBE_SHARES ? "runs" : "has", n->identity.cell_name);
-    /* A server that does not trust us may run the cell among others, which with TLS needs a seat.
-     * It is tolerated if our own directory is a seat's and shows no sign of a shared process,
-     * because empty seats stay up during a recovery. */
-    bool is_lone_seat = n->is_seated && !cell_file_exists(n->config->dir, CELL_FILE_DEFAULT);
-    if (sharing == PROBE_UNTRUSTED && n->seat != 0 && !is_lone_seat)
-        return say_error(COORDD_EXIT_REFUSED,
-                         "%s is up, and tells only a member whether it still runs the cell; give "
-                         "this machine's --tls-dir, or --old-stopped. Nothing was changed",
-                         address);
     return COORDD_EXIT_OK;
 }
 

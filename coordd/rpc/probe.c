@@ -190,15 +190,16 @@ static bool is_listed_at(const char *address, const uint8_t *cell, const struct 
     return listed;
 }
 
-static bool has_leader(const char *address, const struct exchange *asked)
+static enum probe_sharing ask_for_leader(const char *address, const struct exchange *asked)
 {
     enum { FITNESS_WITHOUT_LEADER = 1 }; /* see MemberStatus */
     struct exchange x = {
         .cell_id = asked->cell_id, .timeout_ms = asked->timeout_ms, .tls = asked->tls};
     const Coord__V1__MemberStatus *m = ask_status(address, &x);
     bool is_led = m != NULL && m->leader != 0 && m->fitness != FITNESS_WITHOUT_LEADER;
+    bool is_denied = x.answer != NULL && x.answer->status == COORD__V1__STATUS__PERMISSION;
     coord__v1__answer__free_unpacked(x.answer, NULL);
-    return is_led;
+    return is_led ? PROBE_LED : is_denied ? PROBE_UNTRUSTED : PROBE_NOT_SEEN;
 }
 
 enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_CELL_ID_BYTES],
@@ -221,7 +222,7 @@ enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_
     if (shares || x.unauthenticated)
         return shares ? PROBE_SHARES : PROBE_UNTRUSTED;
     if (is_open)
-        return has_leader(address, &x) ? PROBE_LED : PROBE_NOT_SEEN;
+        return ask_for_leader(address, &x);
     return is_listed_at(address, cell, &x) ? PROBE_KEEPS : PROBE_NOT_SEEN;
 }
 
