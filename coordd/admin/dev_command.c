@@ -103,6 +103,8 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_option(&w, "--dir", dir);
         free(dir);
     }
+    if (dev_cells_count(c) > 1)
+        add_option(&w, "--default-cell", c->names.list[0]);
     if (c->all_addresses)
         add_listen(&w, c, m);
     if (c->memory)

@@ -9,6 +9,7 @@
 #include "coordd/admin/cell_files.h"
 #include "coordd/host/exposure.h"
 #include "coordd/host/security.h"
+#include "coordd/main/default_cell.h"
 #include "coordd/main/supervisor.h"
 #include "coordd/os/say.h"
 #include "coordd/settings/config_cells.h"
@@ -28,9 +29,22 @@ static enum err check_exposure(const struct serve_config *config, char *why)
                : ERR_OK;
 }
 
+/* What the directories say about the default cell. */
+struct defaults {
+    uint32_t cells_count;
+    bool is_recorded;
+};
+
+static void count_cell(struct defaults *d, const char *dir)
+{
+    char name[CELL_FILE_BYTES] = "";
+    d->cells_count++;
+    d->is_recorded |= cell_file_read(dir, CELL_FILE_DEFAULT, name) && name[0] != '\0';
+}
+
 /* A cell of cells_dir whose own settings are wrong is left out, because the server starts without
  * it. */
-static enum err check_found_cells(const struct serve_config *first, char *why)
+static enum err check_found_cells(const struct serve_config *first, struct defaults *d, char *why)
 {
     DIR *listing = opendir(first->cells_dir);
     enum err e = ERR_OK;
@@ -38,8 +52,10 @@ static enum err check_found_cells(const struct serve_config *first, char *why)
         return ERR_OK;
     for (const struct dirent *entry; e == ERR_OK && (entry = readdir(listing)) != NULL;) {
         const struct cell_path dir = cell_file_path(first->cells_dir, entry->d_name);
-        struct serve_config *config =
-            supervisor_takes_entry(entry) ? config_cell_read(first, dir.text, why) : NULL;
+        if (!supervisor_takes_entry(entry))
+            continue;
+        struct serve_config *config = config_cell_read(first, dir.text, why);
+        count_cell(d, dir.text);
         if (config != NULL)
             e = check_exposure(config, why);
         config_cell_free(config);
@@ -71,8 +87,10 @@ static enum err check_certificates(const struct serve_config *c, char *why)
 
 /* A seat fills an empty directory, and one of several cells does not keep the server from starting.
  */
-static enum err check_directories(const struct serve_config *first, char *why)
+static enum err check_directories(const struct config_cells *all, char *why)
 {
+    const struct serve_config *first = all->cells;
+    struct defaults d = {0};
     if (first->neighbours_count == 0 && first->seating.seats_count == 0 &&
         !stage_has_member(first->dir))
         return settings_refuse(why, "--dir: %.400s holds no member", first->dir);
@@ -82,7 +100,11 @@ static enum err check_directories(const struct serve_config *first, char *why)
         ((first->id != 0 && first->id != own.self) ||
          (first->has_cell && memcmp(first->cell, own.cell, sizeof own.cell) != 0)))
         return settings_refuse(why, "--dir: %.400s belongs to another member or cell", first->dir);
-    enum err e = check_found_cells(first, why);
+    for (uint32_t i = 0; i < all->count; i++)
+        count_cell(&d, first[i].dir);
+    enum err e = check_found_cells(first, &d, why);
+    if (e == ERR_OK && d.cells_count > 1 && !d.is_recorded && first->default_cell[0] == '\0')
+        return settings_refuse(why, DEFAULT_CELL_MISSING);
     return e == ERR_OK ? check_certificates(first, why) : e;
 }
 
@@ -98,7 +120,7 @@ static enum err check_cells(const struct config_cells *all, char *why)
             e = check_exposure(c, why);
     }
     if (e == ERR_OK && first->dir[0] != '\0')
-        e = check_directories(first, why);
+        e = check_directories(all, why);
     if (e == ERR_OK)
         say("%s: the settings are valid", first->file[0] != '\0' ? first->file : first->dir);
     return e;

@@ -15,24 +15,20 @@ static int refuse(const struct process_cell *c, const char *text)
 
 int default_cell_choose(struct process *p)
 {
-    const struct process_cell *first = p->cells, *served = NULL;
+    const struct process_cell *first = p->cells;
     memcpy(p->default_name, p->config->default_cell, sizeof p->default_name - 1);
     if (p->default_name[0] != '\0')
         return COORDD_EXIT_OK;
     for (const struct process_cell *c = first; c < first + p->count; c++) {
         if (host_fault(c->host) != 0)
             continue;
-        if (c->has_served)
-            served = c;
         if (p->default_name[0] == '\0')
             memcpy(p->default_name, c->recorded, sizeof p->default_name);
         else if (c->recorded[0] != '\0' && strcmp(c->recorded, p->default_name) != 0)
             return refuse(c, "the directories were served with different default cells");
     }
-    if (p->default_name[0] == '\0' && served != NULL && first->is_known && !first->has_served &&
-        !first->config->seating.in_memory)
-        return refuse(served,
-                      "a new cell comes before one that has served, and would get its clients");
+    if (p->default_name[0] == '\0' && p->count > 1)
+        return refuse(first, DEFAULT_CELL_MISSING);
     return COORDD_EXIT_OK;
 }
 
@@ -49,7 +45,7 @@ int default_cell_admit(struct process_cell *c)
         memcpy(p->default_name, c->name, sizeof p->default_name);
     if (default_cell_is(c) || strcmp(c->name, "local") != 0)
         return COORDD_EXIT_OK;
-    return refuse(c, "the cell named local must be the first or the default_cell, because "
+    return refuse(c, "the cell named local must be the default_cell, because "
                      "/ls/local means the default cell");
 }
 

@@ -8,9 +8,11 @@
 
 #include "coordd/main/process.h"
 
+#define DEFAULT_CELL_MISSING "the first start with several cells needs the setting default_cell"
+
 /* Takes the default's name from the setting default_cell, or else from the directories' records.
- * With neither, the name stays empty until default_cell_admit. Call it after the directories have
- * been peeked at. */
+ * With neither, it refuses several cells, and leaves a single one to default_cell_admit. Call it
+ * after the directories have been peeked at. */
 int default_cell_choose(struct process *p);
 /* Makes `c` the default if it is the first cell and none is chosen yet. Refuses a cell named
  * "local" unless it is the default. */

@@ -45,7 +45,7 @@ struct process_cell {
     struct store_identity peeked;
     struct exposure exposure;
     int status;
-    bool is_peeked, has_served;
+    bool is_peeked;
     bool is_closed;                 /* the host is closed or was never loaded, so it can be freed */
     char recorded[CELL_FILE_BYTES]; /* the default cell's name, as read from the directory */
 

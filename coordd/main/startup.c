@@ -111,7 +111,6 @@ static void read_files(void *cell)
     if (c->wish == CELL_STOP)
         seating_peek(c->seating);
     c->had_member = cell_file_exists(c->dir, CELL_FILE_MEMBER);
-    c->has_served = cell_file_exists(c->dir, "state.db"); /* `coordd init` makes none */
     (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
 }
 

@@ -57,7 +57,8 @@ class Machines:
     def launch(self, index: int) -> cell.Server:
         """Starts the process of one machine, and returns its server of the first cell."""
         first, *others = (part.servers[index] for part in self)
-        first.start(*(word for server in others for word in ("--dir", server.directory)), *self.options)
+        default = () if "--default-cell" in self.options else ("--default-cell", self.first.name)
+        first.start(*(word for server in others for word in ("--dir", server.directory)), *default, *self.options)
         for server in others:
             server.process, server.log = first.process, first.log
         return first
