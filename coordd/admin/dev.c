@@ -12,11 +12,14 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "coordd/admin/cell_files.h"
 #include "coordd/admin/dev_cell.h"
+#include "coordd/admin/dev_command.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/os/clock.h"
 #include "coordd/os/relay.h"
 #include "coordd/rpc/probe.h"
+#include "coordd/storage/positions_file.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -365,6 +368,17 @@ static void supervise(struct dev_cell *c)
         (void)reap(c, true);
 }
 
+/* The folder has all members, so a copy of it is a move of the whole cell. Without its file
+ * `positions`, the first member counts as an original, and the others need not wait. */
+static void accept_copies(const struct dev_cell *c)
+{
+    for (uint32_t i = 0; i < dev_cells_count(c); i++) {
+        char *dir = dev_data_dir(c, &c->members[0], i);
+        (void)cell_file_delete(dir, POSITIONS_FILE);
+        free(dir);
+    }
+}
+
 int dev_run(const struct dev_config *config, const struct store_options *storage)
 {
     static struct dev_cell c; /* large */
@@ -385,6 +399,8 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     int status = dev_cell_plan(&c, config);
     if (status == COORDD_EXIT_OK && !c.founded)
         status = dev_cell_initialise(&c, storage);
+    if (status == COORDD_EXIT_OK && c.founded)
+        accept_copies(&c);
     if (status == COORDD_EXIT_OK && c.tls)
         status = dev_cell_secure(&c);
     /* All processes are started before gRPC is touched here: it must not be forked. */

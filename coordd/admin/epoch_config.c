@@ -71,11 +71,9 @@ static enum err parse(int argc, char **argv, const struct setting own[2], struct
         return ERR_INVALID;
     if (c->first && c->after != 0)
         return settings_refuse(why, "--first and --after cannot be combined");
-    if (no_wait && wait_ms != 0)
-        return settings_refuse(why, "--wait and --no-wait cannot be combined");
-    if (wait_ms == 0 && !no_wait && c->clone[0] == '\0') /* a clone has had no clients */
-        wait_ms = LIMIT_SESSION_TTL_MAX_MS;
-    c->wait_ms = (uint32_t)wait_ms;
+    no_wait |= wait_ms == 0 && c->clone[0] != '\0'; /* a clone has had no clients */
+    if (config_choose_wait(wait_ms, no_wait, &c->wait_ms, why) != ERR_OK)
+        return ERR_INVALID;
     return c->address[0] == '\0' ? ERR_OK
                                  : config_check_address("--address", c->address, false, why);
 }

@@ -3,10 +3,27 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "coordd/admin/build_date.h"
 #include "coordd/admin/init.h"
 #include "coordd/host/exit_codes.h"
+#include "coordd/os/clock.h"
 #include "coordd/os/random.h"
+#include "coordd/os/say.h"
 #include "coordd/storage/access.h"
+#include "coordd/storage/epoch_file.h"
+#include "coordd/storage/stage.h"
+
+/* Records that the cell is to begin with BeginCell. The file comes first, so that a crash cannot
+ * leave a member without it. */
+static enum store_result plan_beginning(const struct init_config *config, char *why)
+{
+    const struct epoch_facts facts = {
+        .mark = MARK_SERVED, .founded = true, .wait_ms = config->wait_ms};
+    enum store_result result = stage_check_unused(config->dir, why, SETTINGS_WHY_BYTES);
+    return result == STORE_OK
+               ? epoch_file_write(config->dir, CELL_EPOCH_FIRST, &facts, why, SETTINGS_WHY_BYTES)
+               : result;
+}
 
 void init_list_founders(const struct store_identity *own, uint64_t epoch, uint32_t level,
                         struct cell_config *ret)
@@ -45,7 +62,13 @@ int init_run(const struct init_config *config, const struct store_options *stora
     identity.members_count = config->members_count;
     identity.byzantine = config->byzantine;
 
-    enum store_result result = write_directory(config->dir, &identity, storage, why);
+    if ((uint64_t)clock_wall_ms() < build_date_ms())
+        return say_error(COORDD_EXIT_OTHER,
+                         "this machine's clock is before this program's build date, and fencing "
+                         "tokens start at the time of day; set the clock. Nothing was changed");
+    enum store_result result = plan_beginning(config, why);
+    if (result == STORE_OK)
+        result = write_directory(config->dir, &identity, storage, why);
     if (result != STORE_OK) {
         (void)fprintf(stderr, "coordd: %s\n", why);
         return exit_for_store(result);
@@ -55,6 +78,10 @@ int init_run(const struct init_config *config, const struct store_options *stora
     hex_encode(config->cell, sizeof config->cell, cell);
     (void)printf("initialised %s: member %u of %scell %s (%s)\n", config->dir, config->id,
                  config->byzantine ? "Byzantine " : "", cell, config->name);
+    if (config->wait_ms != 0)
+        say("The cell will serve nobody for its first %g s, so that the leases of an earlier cell "
+            "run out. If there was none, --no-wait skips that.",
+            config->wait_ms / 1000.0);
     return COORDD_EXIT_OK;
 }
 

@@ -25,13 +25,16 @@ struct founding_status {
     bool is_known; /* this process has founded the epoch */
     bool has_access_lists;
     uint64_t backup_time_ms, backup_bytes, nodes_count;
-    char backup_file[2 * TRANSPORT_WARNING_BYTES], warning[2 * TRANSPORT_WARNING_BYTES];
+    char backup_file[2 * TRANSPORT_WARNING_BYTES];
 };
 
 /* What coordd/seats reports about the server's epoch and its seats. */
 struct epoch_status {
     /* Clients must wait until this time, because a rival epoch's leases may last that long. */
     int64_t waits_until_ns;
+    /* The cell may found itself anew, and then waits only this long. So no session gets a longer
+     * lease. 0: there is no such bound. */
+    uint32_t ttl_ms_max;
     uint32_t rivals_count; /* servers of other epochs that answer */
     /* "" if there is no warning */
     char epoch_warning[TRANSPORT_WARNING_BYTES], seats_warning[TRANSPORT_WARNING_BYTES];
@@ -107,7 +110,10 @@ struct replica_config {
      * that this member has begun the cell by an init, a founding or a restore, and has required TLS
      * at each start since. */
     bool requires_tls, is_new;
-    const char *first_admin;   /* borrowed; NULL or "": nobody */
+    const char *first_admin; /* borrowed; NULL or "": nobody */
+    /* `coordd init` has made this member, so its cell begins with the command BeginCell. */
+    bool begins_cell;
+    uint32_t first_wait_ms;
     uint32_t log_keep_entries; /* applied entries kept in memory for lagging members; 0: default */
     /* The most entries that a member accepts while it has no state to apply them to; 0: default. */
     uint32_t log_unapplied_entries;

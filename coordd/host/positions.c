@@ -52,7 +52,6 @@ static void *run(void *context)
 {
     struct positions *p = context;
     int64_t sync_at_ns = NEVER_NS;
-    report(p, positions_file_mark(&p->file, true));
     for (bool goes_on = true; goes_on;) {
         struct buffer table;
         goes_on = take(p, sync_at_ns, &table);
@@ -61,8 +60,6 @@ static void *run(void *context)
             sync_at_ns = ns_min(sync_at_ns, clock_now_ns() + ms_to_ns(SYNC_MS));
         }
         buffer_release(&table);
-        if (!goes_on)
-            report(p, positions_file_mark(&p->file, false));
         if (!goes_on || clock_now_ns() >= sync_at_ns) {
             report(p, positions_file_sync(&p->file));
             sync_at_ns = NEVER_NS;
@@ -91,11 +88,6 @@ enum store_result positions_open(const char *directory, uint64_t incarnation, st
     positions_file_close(&p->file);
     free(p);
     return result;
-}
-
-bool positions_was_running(const struct positions *p)
-{
-    return p->file.was_running;
 }
 
 void positions_save(struct positions *p, struct slice table)

@@ -12,7 +12,6 @@ MUST_USE enum store_result positions_open(const char *directory, uint64_t incarn
                                           struct buffer *table, bool *ret_copied,
                                           struct positions **ret, char *why, size_t why_bytes);
 /* True if the server that last wrote the file had left it marked as in use, as a crash does. */
-bool positions_was_running(const struct positions *p);
 /* Gives the thread a copy of the table to save, as EFFECT_SAVE_POSITIONS asks. */
 void positions_save(struct positions *p, struct slice table);
 /* Waits until the thread has written and synced the last table, and frees `p`. A failure only

@@ -44,6 +44,8 @@ static const char help_init[] =
     "    itself, use `coordctl setup` and `coordctl found` instead.\n"
     "    --cell HEX             the cell id: 32 hexadecimal digits\n"
     "    --name NAME            the cell's name in paths (default: local)\n"
+    "    --wait TIME, --no-wait wait for the leases of an earlier cell before serving\n"
+    "                           (default: 60s); give every member the same\n"
     "    --byzantine            a cell that bears lying servers, with members 1 to 5\n"
     "                           and the files of `coordctl cert new --byzantine`\n";
 
@@ -54,18 +56,20 @@ static const char help_serve[] =
     "    --config FILE          read `key = value` lines; options override the file.\n"
     "                           `coordctl setup` writes one for each server\n"
     "    --cells-dir FOLDER     also serve each directory in it, as soon as it appears\n"
-    "    --default-cell NAME    for clients that name none (default: as at the last\n"
-    "                           start, and at first the cell of the first --dir)\n"
+    "    --default-cell NAME    for clients that name none; needed at the first start\n"
+    "                           with several cells (default: as at the last start)\n"
     "    --listen HOST:PORT     listen here (default: this member's own address)\n"
     "    --id N, --cell HEX     refuse a directory of another member or cell\n"
     "    --members LIST         the seats of a cell that forms and heals itself, with\n"
     "                           no `coordd init`: 1=HOST:PORT,...; needs --cell\n"
     "    --seat N               this server's seat (default: by its host name)\n"
-    "    --founding WHAT        if all seats are empty: empty (default), backup, never\n"
-    "                           (never: wait for `coordctl found` or a restore)\n"
+    "    --founding WHAT        if all seats are empty: never (wait for `coordctl found`\n"
+    "                           or a restore), backup, or empty (default: never; with\n"
+    "                           --memory, empty)\n"
     "    --memory               the seats form a memory cell, with DIR on tmpfs\n"
     "    --name NAME            its name in paths (default: local)\n"
-    "    --wait TIME, --no-wait its wait for old leases at a founding (default: 60s)\n"
+    "    --wait TIME, --no-wait its wait for old leases at a founding (default: 60s).\n"
+    "                           A cell that founds itself grants no longer lease\n"
     "    --compare-members 0    found the cell even if member lists differ (NAT)\n"
     "    --level-after TIME     raise the feature level this long after all members\n"
     "                           support a higher one, or `never` (default: 1h)\n"
@@ -174,7 +178,8 @@ static const char help_dev[] =
 static const char help_verify[] =
     "coordd verify FILE|DIR...\n"
     "    Check backups, or data directories of stopped members, without changing\n"
-    "    them. Exits with 0 if all are intact, and with 13 if one is not.\n"
+    "    them. Exits with 0 if all are intact, and with 13 if one is damaged. Any\n"
+    "    other code means that one could not be checked.\n"
     "    FILE may be a pipe, or - for standard input; so may that of restore.\n";
 
 static int wrong_usage(const char *why)

@@ -2,7 +2,6 @@
 #define _GNU_SOURCE
 #include "coordd/seats/directory.h"
 
-#include <inttypes.h>
 #include <linux/magic.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -10,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include "coordd/admin/build_date.h"
 #include "coordd/admin/cell_files.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/daemon/address.h"
@@ -19,7 +19,6 @@
 #include "coordd/os/clock.h"
 #include "coordd/os/log.h"
 #include "coordd/os/say.h"
-#include "coordd/seats/build_date.h"
 #include "coordd/state/acl.h"
 #include "coordd/storage/joining.h"
 #include "coordd/storage/memory_mark.h"
@@ -163,21 +162,13 @@ static void describe_source(const struct newest_backup *b, struct founding *f)
     s->backup_bytes = stat(b->path, &about) == 0 ? (uint64_t)about.st_size : 0;
     s->nodes_count = state_nodes_count(b->state);
     s->has_access_lists = acl_any(b->state);
-    const struct fullest_backup *other =
-        newest_backup_hides(b, &b->fullest) ? &b->fullest : &f->of_others;
-    if (newest_backup_hides(b, other))
-        (void)snprintf(s->warning, sizeof s->warning,
-                       "seat %u has a backup of an earlier epoch with more data: %s has %" PRIu64
-                       " records, and the one that was used has %" PRIu64
-                       ". If you want that data, stop the servers, empty their directories, and "
-                       "run `coordd restore --after EPOCH` with that file on one seat",
-                       other->seat, other->name, other->records_count,
-                       backup_file_info(b->file)->records_count);
 }
 
 static void announce(const struct new_epoch *n, const struct newest_backup *b,
-                     const struct founding_status *s)
+                     const struct seats_config *seats)
 {
+    bool covers_leases = n->wait_ms == LIMIT_SESSION_TTL_MAX_MS ||
+                         (seats->founding != FOUNDING_NEVER && n->config->wait_ms != 0);
     bool has_backup = b->file != NULL;
     LOG_WARNING(
         "founded", log_number("epoch", n->record.list.epoch),
@@ -187,8 +178,6 @@ static void announce(const struct new_epoch *n, const struct newest_backup *b,
         log_number("nodes", state_nodes_count(n->salvage.state)), log_number("wait_ms", n->wait_ms),
         log_text("lost", has_backup ? "all writes after the backup, and all sessions and locks"
                                     : "all earlier nodes, access lists, sessions and locks"));
-    if (s->warning[0] != '\0')
-        LOG_WARNING("founded", log_text("text", s->warning));
     LOG_WARNING("founded",
                 log_text("not_promised",
                          "that writes outlive the data of a majority of the seats; that fencing "
@@ -199,7 +188,7 @@ static void announce(const struct new_epoch *n, const struct newest_backup *b,
                     log_text("keep_a_backup_until", say_time(n->record.list.epoch * 1000).text),
                     log_text("not_promised",
                              "that fencing tokens rise at an earlier founding without a backup"));
-    if (n->wait_ms < LIMIT_SESSION_TTL_MAX_MS)
+    if (!covers_leases)
         LOG_WARNING("founded",
                     log_text("not_promised",
                              "that earlier leases have run out: a client whose lease "
@@ -253,7 +242,7 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
         f->done = result == STORE_OK;
     }
     if (f->done)
-        announce(&n, b, &f->status);
+        announce(&n, b, &config->seating);
     salvage_release(&n.salvage);
     return conclude(result, n.why);
 }
@@ -275,7 +264,8 @@ int seat_directory_found(const struct serve_config *config, const struct store_o
     else if (founds)
         status = begin_epoch(config, storage, &b, f);
     f->backup = newest_backup_rank(&b);
-    f->fullest = b.fullest;
+    f->contents = b.contents;
+    f->names = b.names;
     newest_backup_release(&b);
     return status;
 }

@@ -29,10 +29,11 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 struct founding {
     struct seat_backup backup; /* in: as reported; out: the newest backup */
     bool only_reads, skips_wait;
-    struct fullest_backup fullest, of_others; /* out: this seat's; in: see pass_fullest_backup */
-    struct founding_status status;            /* set once `done` is true */
-    bool done;                                /* the cell has been founded */
-    char why[SETTINGS_WHY_BYTES]; /* "", or why the founding must be tried again later */
+    struct seat_contents contents; /* out */
+    struct backup_names names;     /* out */
+    struct founding_status status; /* set once `done` is true */
+    bool done;                     /* the cell has been founded */
+    char why[SETTINGS_WHY_BYTES];  /* "", or why the founding must be tried again later */
 };
 /* Reads the backups, and founds the cell by writing the first voter of a new epoch. It founds
  * nothing with `only_reads`, if `why` gets set, or if its newest backup is older than reported. */

@@ -13,6 +13,7 @@
 #include "coordd/admin/verify.h"
 #include "coordd/os/log.h"
 #include "coordd/state/byzantine/links.h"
+#include "coordd/state/epoch.h"
 #include "libcoord/base/check.h"
 
 enum { FULLEST_EPOCHS_MAX = 4 }; /* a limit, as backups of earlier epochs are never deleted */
@@ -33,7 +34,10 @@ static int newest_first(const void *a, const void *b)
     const struct candidate *x = a, *y = b;
     if (x->parts.epoch != y->parts.epoch)
         return x->parts.epoch > y->parts.epoch ? -1 : 1;
-    return seat_backup_is_newer(y->holds, x->holds) - seat_backup_is_newer(x->holds, y->holds);
+    int order = seat_backup_is_newer(y->holds, x->holds) - seat_backup_is_newer(x->holds, y->holds);
+    return order != 0
+               ? order
+               : (x->parts.time_ms < y->parts.time_ms) - (x->parts.time_ms > y->parts.time_ms);
 }
 
 /* Returns whether the folder is missing although its parent exists. A missing parent is often a
@@ -108,36 +112,38 @@ static void choose(const struct serve_config *config, const struct candidates *a
     }
 }
 
-/* Finds the fullest backup of the latest FULLEST_EPOCHS_MAX epochs. The last file of each epoch
- * stands for that epoch. A file that cannot be opened is left out. */
-static void find_fullest(const struct serve_config *config, const struct candidates *all,
-                         struct fullest_backup *ret)
+static void weigh(const struct newest_backup *b, struct newest_backup *newest)
 {
-    const struct candidate *end = all->list + all->count, *next = all->list;
-    for (int epochs = 0; next < end && epochs < FULLEST_EPOCHS_MAX; epochs++) {
-        const struct candidate *last = next;
-        char path[sizeof config->backup.dir + sizeof last->name], why[BACKUP_WHY_BYTES];
-        struct backup_file *file;
-        for (; next < end && next->parts.epoch == last->parts.epoch; next++)
-            last = next->parts.time_ms > last->parts.time_ms ? next : last;
-        (void)snprintf(path, sizeof path, "%s/%s", config->backup.dir, last->name);
-        if (backup_file_open(path, &file, why, sizeof why) != STORE_OK)
-            continue;
-        const struct backup_info *info = backup_file_info(file);
-        if (info->records_count > ret->records_count) {
-            *ret = (struct fullest_backup){"", info->epoch, info->records_count, config->seat};
-            (void)snprintf(ret->name, sizeof ret->name, "%s", last->name);
-        }
-        backup_file_close(file);
-    }
+    uint64_t size = state_lasting_count(b->state);
+    if (size <= newest->contents.fullest_size)
+        return;
+    newest->contents.fullest_size = size;
+    newest->contents.fullest_revision = backup_file_info(b->file)->revision;
+    (void)snprintf(newest->names.fullest, sizeof newest->names.fullest, "%s",
+                   strrchr(b->path, '/') + 1);
 }
 
-bool newest_backup_hides(const struct newest_backup *b, const struct fullest_backup *other)
+/* Describes the newest backup, and finds the fullest of the latest FULLEST_EPOCHS_MAX epochs. The
+ * last intact file of an earlier epoch stands for that epoch. */
+static void describe(const struct serve_config *config, const struct candidates *all,
+                     struct newest_backup *newest)
 {
-    if (b->file == NULL || other->epoch >= backup_file_info(b->file)->epoch)
-        return false;
-    uint64_t count = backup_file_info(b->file)->records_count;
-    return other->records_count > (state_nodes_count(b->state) <= 1 ? count : 2 * count);
+    uint64_t epoch = backup_file_info(newest->file)->epoch;
+    int epochs = 1;
+    newest->contents.size = state_lasting_count(newest->state);
+    newest->contents.begun = state_begun_revision(newest->state);
+    (void)snprintf(newest->names.newest, sizeof newest->names.newest, "%s",
+                   strrchr(newest->path, '/') + 1);
+    weigh(newest, newest);
+    for (size_t i = 0; i < all->count && epochs < FULLEST_EPOCHS_MAX; i++) {
+        struct newest_backup earlier;
+        if (all->list[i].parts.epoch >= epoch || !load(config, all->list[i].name, true, &earlier))
+            continue;
+        epoch = all->list[i].parts.epoch;
+        epochs++;
+        weigh(&earlier, newest);
+        newest_backup_release(&earlier);
+    }
 }
 
 bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret, char *why)
@@ -151,7 +157,7 @@ bool newest_backup_load(const struct serve_config *config, struct newest_backup 
     else if (all.count > 0)
         choose(config, &all, ret);
     if (ret->file != NULL)
-        find_fullest(config, &all, &ret->fullest);
+        describe(config, &all, ret);
     if (listed && all.count > 0 && ret->file == NULL)
         (void)snprintf(why, SETTINGS_WHY_BYTES,
                        "no backup in %.300s is usable; move them away to found the cell without "

@@ -8,19 +8,17 @@
 #include "coordd/settings/config.h"
 #include "coordd/state/state.h"
 
-/* The backup with the most records among the last backups of a few epochs. `records_count` is 0 if
- * there is none. */
-struct fullest_backup {
-    char name[NAME_MAX + 1];
-    uint64_t epoch, records_count;
-    uint32_t seat; /* the seat that has it */
+/* The files that a struct seat_contents describes. */
+struct backup_names {
+    char newest[NAME_MAX + 1], fullest[NAME_MAX + 1];
 };
 
 struct newest_backup {
     struct backup_file *file; /* owned; NULL: there is none */
     struct state *state;      /* owned */
     char path[BACKUP_PATH_BYTES];
-    struct fullest_backup fullest; /* of the folder */
+    struct seat_contents contents; /* of the folder */
+    struct backup_names names;
 };
 
 /* Loads the newest intact backup of the cell in backup_dir, whichever seat made it. Logs those that
@@ -30,9 +28,6 @@ struct newest_backup {
 MUST_USE bool newest_backup_load(const struct serve_config *config, struct newest_backup *ret,
                                  char *why);
 struct seat_backup newest_backup_rank(const struct newest_backup *b);
-/* Whether `b` seems to come from an epoch that began empty by mistake, while `other` has the data.
- */
-bool newest_backup_hides(const struct newest_backup *b, const struct fullest_backup *other);
 void newest_backup_release(struct newest_backup *b);
 
 #endif

@@ -17,6 +17,7 @@ void order_note_pass(struct order *o, const struct pass *p)
         has_voter |= r->phase == SEAT_VOTER;
     }
     o->seats = has_voter ? SEATS_HAVE_CELL : are_empty ? SEATS_ALL_EMPTY : SEATS_UNKNOWN;
+    o->needs_choice = false;
     o->seating = &p->config->seating;
     if (!are_empty)
         o->taken = ORDER_NONE;
@@ -38,6 +39,7 @@ bool order_take(void *context, const struct unary_request *request, struct buffe
         coord__v1__execute_request__unpack(NULL, request->bytes.length, request->bytes.data);
     bool is_order = m != NULL && m->request_case == COORD__V1__EXECUTE_REQUEST__REQUEST_FOUND;
     bool no_wait = is_order && m->found->no_wait;
+    bool is_first = is_order && m->found->is_first;
     coord__v1__execute_request__free_unpacked(m, NULL);
     if (!is_order || (request->of_operator && o->seats == SEATS_UNKNOWN))
         return false;
@@ -49,7 +51,12 @@ bool order_take(void *context, const struct unary_request *request, struct buffe
     } else if (request->seat != 0 && !config_seats_has(o->seating, request->seat)) {
         a.status = COORD__V1__STATUS__PERMISSION;
         a.message = stranger;
+    } else if (o->needs_choice && !is_first) {
+        a.status = COORD__V1__STATUS__INVALID;
+        a.message = o->awaited;
     } else {
+        o->is_new |= is_first;
+        o->needs_choice = false;
         o->taken = no_wait ? ORDER_FOUND_WITHOUT_WAIT : ORDER_FOUND;
         o->until_ns = clock_now_ns() + ms_to_ns(ORDER_MS);
         a.message = o->awaited;

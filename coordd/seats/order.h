@@ -11,6 +11,8 @@
 struct order {
     enum { SEATS_UNKNOWN, SEATS_ALL_EMPTY, SEATS_HAVE_CELL } seats;
     char awaited[RPC_WHY_BYTES];        /* what the seat waits for, as a text for the client */
+    bool needs_choice;                  /* `awaited` names two backups, and the order is refused */
+    bool is_new;                        /* an order has begun since the backups were read */
     const struct seats_config *seating; /* borrowed; set by the first pass */
     enum seat_order taken;
     int64_t until_ns;

@@ -6,8 +6,8 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "coord/v1/replica.pb-c.h"
+#include "coordd/admin/build_date.h"
 #include "coordd/os/clock.h"
-#include "coordd/seats/build_date.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
@@ -65,7 +65,7 @@ static void end_call(struct pass_seat *s, const struct unary_result *result)
 /* ---- reports ---- */
 
 void pass_fill_report(const struct pass *p, const struct seat_report *own,
-                      const struct fullest_backup *fullest, Coord__V1__SeatReport *m)
+                      const struct backup_names *names, Coord__V1__SeatReport *m)
 {
     m->phase = own->phase;
     m->incarnation = own->incarnation;
@@ -77,18 +77,12 @@ void pass_fill_report(const struct pass *p, const struct seat_report *own,
     m->leads = own->leads;
     m->order = own->order;
     m->wall_ms = (uint64_t)clock_wall_ms();
-    m->fullest_name = (char *)(uintptr_t)fullest->name;
-    m->fullest_epoch = fullest->epoch;
-    m->fullest_records = fullest->records_count;
-}
-
-struct fullest_backup pass_fullest_backup(const struct pass *p)
-{
-    const struct pass_seat *best = p->seats;
-    for (const struct pass_seat *s = p->seats; s < p->seats + SEATS_MAX; s++)
-        if (s->fullest.records_count > best->fullest.records_count)
-            best = s;
-    return best->fullest;
+    m->backup_name = (char *)(uintptr_t)names->newest;
+    m->backup_size = own->contents.size;
+    m->backup_begun = own->contents.begun;
+    m->fullest_name = (char *)(uintptr_t)names->fullest;
+    m->fullest_size = own->contents.fullest_size;
+    m->fullest_revision = own->contents.fullest_revision;
 }
 
 static void take_report(struct pass *p, uint32_t index, struct slice bytes)
@@ -102,22 +96,23 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
     } else if (m->seat != p->config->seating.seats[index].id) {
         set_why(&p->seats[index], "the server at this address has another --seat");
     } else {
-        p->reports[index] =
-            (struct seat_report){.phase = (enum seat_phase)m->phase,
-                                 .differs = m->settings != p->settings,
-                                 .leads = m->leads,
-                                 .order = (enum seat_order)m->order,
-                                 .incarnation = m->incarnation,
-                                 .epoch = m->epoch,
-                                 .backup = {m->backup, m->backup_slot},
-                                 .clock_unset = m->wall_ms < build_date_ms(),
-                                 .clock_ahead_ms = (int64_t)m->wall_ms - clock_wall_ms()};
+        p->reports[index] = (struct seat_report){
+            .phase = (enum seat_phase)m->phase,
+            .differs = m->settings != p->settings,
+            .leads = m->leads,
+            .order = (enum seat_order)m->order,
+            .incarnation = m->incarnation,
+            .epoch = m->epoch,
+            .backup = {m->backup, m->backup_slot},
+            .contents = {m->backup_size, m->backup_begun, m->fullest_size, m->fullest_revision},
+            .clock_unset = m->wall_ms < build_date_ms(),
+            .clock_ahead_ms = (int64_t)m->wall_ms - clock_wall_ms()};
         p->seats[index].founded = m->standing != NULL && m->standing->founded;
         p->seats[index].served = m->standing == NULL || m->standing->served;
         p->seats[index].wait_ms = m->wait_ms;
-        struct fullest_backup *fullest = &p->seats[index].fullest;
-        *fullest = (struct fullest_backup){"", m->fullest_epoch, m->fullest_records, m->seat};
-        (void)snprintf(fullest->name, sizeof fullest->name, "%s", m->fullest_name);
+        struct backup_names *names = &p->seats[index].names;
+        (void)snprintf(names->newest, sizeof names->newest, "%s", m->backup_name);
+        (void)snprintf(names->fullest, sizeof names->fullest, "%s", m->fullest_name);
         if (m->standing != NULL)
             epoch_poll_hear(p->epoch_poll, m->standing);
         /* Confirm the address only after the checks, because two seats may have swapped

@@ -16,7 +16,7 @@ struct pass_seat {
     struct unary *call;        /* owned; NULL: none is under way */
     bool founded, served;      /* facts about the seat's epoch */
     uint32_t wait_ms;
-    struct fullest_backup fullest;
+    struct backup_names names;
     char why[PASS_WHY_BYTES]; /* why the seat gave no usable answer */
 };
 
@@ -31,11 +31,9 @@ struct pass {
 void pass_init(struct pass *p, const struct serve_config *config, struct epoch_poll *epoch_poll);
 /* Frees the pass and cancels its calls. Accepts a zeroed struct. */
 void pass_release(struct pass *p);
-/* Fills in this server's report. *m borrows from `fullest`. */
+/* Fills in this server's report. *m borrows from `names`. */
 void pass_fill_report(const struct pass *p, const struct seat_report *own,
-                      const struct fullest_backup *fullest, Coord__V1__SeatReport *m);
-/* Returns the fullest backup that any seat has reported. */
-struct fullest_backup pass_fullest_backup(const struct pass *p);
+                      const struct backup_names *names, Coord__V1__SeatReport *m);
 
 void pass_begin(struct pass *p);
 /* Collects answers, and returns true once `reports` is complete. */

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "coordd/seats/seating.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,7 @@
 #include "coordd/seats/seating_tasks.h"
 #include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/epoch.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -133,7 +135,7 @@ static void report_as_member(struct seating *m)
     const struct cell_config *list = host_members(m->host);
     const struct cell_member *self = cell_find(list, own->self);
     m->order = (struct order){0};
-    m->fullest = (struct fullest_backup){0};
+    m->names = (struct backup_names){0};
     m->seat.own = (struct seat_report){
         .phase = self != NULL && self->role == MEMBER_LEARNER ? SEAT_LEARNER : SEAT_VOTER,
         .incarnation = own->incarnation,
@@ -165,8 +167,15 @@ static void become_member(struct seating *m)
     epoch_claim_begin(&m->claim);
 }
 
+static void bound_leases(struct seating *m)
+{
+    const struct seats_config *c = &m->config.seating;
+    host_epoch_status(m->host)->ttl_ms_max = c->founding != FOUNDING_NEVER ? c->wait_ms : 0;
+}
+
 static int open_host(struct seating *m)
 {
+    bound_leases(m);
     restart_times(m);
     m->is_open = true;
     return host_open(m->host, m->port, m->cell, m->reloader, m->listen);
@@ -194,6 +203,13 @@ static bool look(struct seating *m)
     return c.view.led && cell_awaited_seats(list) == 0;
 }
 
+/* The operator may have moved files since the last order. */
+static void forget_backups_if_ordered(struct seating *m)
+{
+    if (m->order.is_new && m->config.backup.dir[0] != '\0')
+        m->seat.own.backup.rank = SEAT_BACKUP_UNREAD;
+}
+
 static bool put_report(void *context, const struct unary_request *request, struct buffer *bytes)
 {
     struct seating *m = context;
@@ -207,8 +223,9 @@ static bool put_report(void *context, const struct unary_request *request, struc
     m->is_called |= is_empty && request->of_operator && m->seat.on_disk;
     if (seating_has_seats(m) && m->activity != ENDED) {
         (void)look(m);
+        forget_backups_if_ordered(m);
         m->seat.own.order = order_in_force(&m->order);
-        pass_fill_report(&m->pass, &m->seat.own, &m->fullest, &answer);
+        pass_fill_report(&m->pass, &m->seat.own, &m->names, &answer);
     }
     put_message(&answer.base, bytes);
     return true;
@@ -352,7 +369,6 @@ static void begin_founding(struct seating *m, bool only_reads)
 {
     m->founding = (struct founding){.backup = m->seat.own.backup,
                                     .only_reads = only_reads,
-                                    .of_others = pass_fullest_backup(&m->pass),
                                     .skips_wait = seat_order_of(&m->seat, m->pass.reports) ==
                                                   ORDER_FOUND_WITHOUT_WAIT};
     begin_task(m, seating_task_found);
@@ -383,6 +399,22 @@ static void wait_for_clocks(struct seating *m, uint32_t mask)
         m->pass.reports[i].clock_unset ? "is not set: it is before this program's build date"
                                        : "is not within 30 s of those of a majority of the seats");
     postpone_founding(m, text, "the cell is founded when the clocks are set");
+}
+
+static void wait_for_choice(struct seating *m, struct seat_decision d)
+{
+    const struct replica_member *seats = m->config.seating.seats;
+    uint64_t count = m->pass.reports[d.fullest].contents.fullest_size;
+    char text[TEXT_BYTES];
+    (void)snprintf(text, sizeof text,
+                   "seat %u has %" PRIu64 " node%s in %s, but seat %u has %" PRIu64
+                   " in the newer %s",
+                   seats[d.fullest].id, count, count == 1 ? "" : "s",
+                   m->pass.seats[d.fullest].names.fullest, seats[d.newest].id,
+                   m->pass.reports[d.newest].contents.size, m->pass.seats[d.newest].names.newest);
+    postpone_founding(m, text, EPOCH_ADVICE_ON_BACKUPS);
+    (void)snprintf(m->order.awaited, sizeof m->order.awaited, "%.255s", text);
+    m->order.needs_choice = true;
 }
 
 static void wait_for_operator(struct seating *m)
@@ -432,6 +464,8 @@ static void decide(struct seating *m)
     static const char superseded[] = "the cell has lost all its voters";
     if (look(m))
         restart_times(m);
+    forget_backups_if_ordered(m);
+    m->order.is_new = false;
     struct seat_decision d = seat_decide(&m->seat, m->pass.reports);
     m->differing = m->differed & seats_differing(&m->pass);
     m->differed = seats_differing(&m->pass);
@@ -459,6 +493,9 @@ static void decide(struct seating *m)
         break;
     case SEAT_WAIT_FOR_CLOCKS:
         wait_for_clocks(m, d.mask);
+        break;
+    case SEAT_WAIT_FOR_CHOICE:
+        wait_for_choice(m, d);
         break;
     case SEAT_WAIT_FOR_OPERATOR:
         wait_for_operator(m);
@@ -501,6 +538,7 @@ static void take_settings(struct seating *m)
 {
     m->config.seating = m->review.read;
     apply_settings(m);
+    bound_leases(m);
     if (m->is_loaded)
         CHECK(seating_list_seats(m, NULL));
     LOG_INFO("seats", log_text("text", "reloaded the settings"),
@@ -543,7 +581,8 @@ static void end_task(struct seating *m)
         m->reread_ns = clock_now_ns() + ms_to_ns(REREAD_MS);
         m->seat.own.phase = SEAT_EMPTY;
         m->seat.own.backup = m->founding.backup;
-        m->fullest = m->founding.fullest;
+        m->seat.own.contents = m->founding.contents;
+        m->names = m->founding.names;
         if (m->founding.why[0] != '\0')
             wait_because(m, m->founding.why, "the cell is not founded until that is corrected");
         pause_for(m, m->founding.why[0] != '\0' ? OBSTACLE_MS : 0);

@@ -31,7 +31,7 @@ struct seating {
     struct pass pass;
     struct order order;
     struct epoch_claim claim;
-    struct fullest_backup fullest; /* this seat's, while it is empty */
+    struct backup_names names;    /* this seat's, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     /* A server that may be empty has asked since the last pass began. Only for a seat on disk. */
     bool is_called;

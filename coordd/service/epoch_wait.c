@@ -1,12 +1,34 @@
 /* epoch_wait.c - turns clients away while a new epoch waits for the leases of the earlier one
  * (state/epoch.h), for its seats, or for its list on / (root_list.c). Status and member changes are
- * served meanwhile. */
+ * served meanwhile. The leader of a cell from `coordd init` also begins that wait.
+ *
+ * Invariant EW1: while BeginCell is awaited, no command of a client enters the log. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "coordd/service/inner.h"
 #include "coordd/service/root_list.h"
 #include "coordd/state/epoch.h"
+
+/* The members of a Byzantine cell run the command by themselves. */
+bool epoch_wait_awaits_beginning(const struct service *sv)
+{
+    return sv->config->begins_cell && sv->link_host == NULL && state_may_begin_cell(sv->state) &&
+           status_members(sv)->level >= command_kind_begin_cell.traits.level;
+}
+
+void epoch_wait_propose_beginning(struct service *sv)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__BeginCell begin = COORD__V1__BEGIN_CELL__INIT;
+
+    if (sv->begin_slot != 0 || !epoch_wait_awaits_beginning(sv))
+        return;
+    begin.wait_ms = sv->config->first_wait_ms;
+    command.op_case = COORD__V1__COMMAND__OP_BEGIN_CELL;
+    command.begin_cell = &begin;
+    sv->begin_slot = requests_queue(sv, &command, 0);
+}
 
 static uint64_t first_wait_left_ms(struct service *sv)
 {
@@ -29,6 +51,15 @@ uint64_t epoch_wait_left_ms(struct service *sv)
     return left_ms;
 }
 
+uint32_t epoch_wait_covered_ttl_ms(const struct service *sv, uint32_t ttl_ms)
+{
+    const struct transport_status *t = sv->config->transport;
+    uint32_t most_ms = t != NULL ? t->epoch.ttl_ms_max : 0;
+
+    return most_ms != 0 && ttl_ms > most_ms && ttl_ms <= LIMIT_SESSION_TTL_MAX_MS ? most_ms
+                                                                                  : ttl_ms;
+}
+
 bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
 {
     uint64_t left_ms = epoch_wait_left_ms(sv);
@@ -40,6 +71,8 @@ bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
         (void)snprintf(why, sizeof why,
                        EPOCH_WAITS " %" PRIu64 " s more for the leases of the earlier epoch",
                        (left_ms + 999) / 1000);
+    else if (sv->leading && epoch_wait_awaits_beginning(sv))
+        (void)snprintf(why, sizeof why, "the cell is new, and has not begun yet");
     else if (sv->leading && root_list_keeps_out(sv, s->principal))
         (void)snprintf(why, sizeof why, ROOT_LIST_WAITS);
     else

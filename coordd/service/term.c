@@ -59,7 +59,7 @@ void service_end_leading(struct service *sv)
     streams_begin_sweep(sv, &sv->dismissal);
     drop_queues(sv);
     step_down_drop(sv);
-    sv->round_asked = sv->root_list_slot = 0;
+    sv->round_asked = sv->root_list_slot = sv->begin_slot = 0;
     sv->round_wanted = sv->lease_wanted = sv->lease_awaited = false;
 }
 

@@ -12,6 +12,7 @@
 #include "coordd/os/text.h"
 #include "coordd/paxos/paxos.h"
 #include "coordd/settings/config_cell_file.h"
+#include "coordd/state/state.h"
 #include "coordd/state/who.h"
 #include "coordd/storage/reserve.h"
 #include "libcoord/base/cell_name.h"
@@ -176,7 +177,8 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
     struct init_config c = empty;
     char cell[SETTING_TEXT_BYTES_MAX] = "", members[SETTING_TEXT_BYTES_MAX] = "";
     char name[SETTING_TEXT_BYTES_MAX] = "";
-    uint64_t id = 0;
+    uint64_t id = 0, wait_ms = 0;
+    bool no_wait = false;
     const struct setting settings[] = {
         {.key = "dir", .kind = SETTING_PATH, .value = c.dir},
         {.key = "cell", .kind = SETTING_TEXT, .value = cell},
@@ -184,6 +186,9 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
         {.key = "members", .kind = SETTING_TEXT, .value = members},
         {.key = "id", .kind = SETTING_NUMBER, .value = &id, .low = 1, .high = MEMBER_ID_MAX},
         {.key = "byzantine", .kind = SETTING_FLAG, .value = &c.byzantine},
+        {.key = "no_wait", .kind = SETTING_FLAG, .value = &no_wait},
+        {"wait", SETTING_DURATION, false, &wait_ms, LIMIT_SESSION_TTL_MIN_MS,
+         LIMIT_SESSION_TTL_MAX_MS},
     };
     enum err e =
         settings_take_arguments(settings, sizeof settings / sizeof settings[0], argc, argv, why);
@@ -197,6 +202,8 @@ enum err config_init(int argc, char **argv, struct init_config *ret, char *why)
         return missing("--cell", why);
     if (members[0] == '\0')
         return missing("--members", why);
+    if (config_choose_wait(wait_ms, no_wait, &c.wait_ms, why) != ERR_OK)
+        return ERR_INVALID;
     if (!config_parse_cell(cell, c.cell))
         return wrong_cell(why);
     e = name_cell(name[0] == '\0' ? default_name : name, &c, why);

@@ -18,6 +18,7 @@ struct init_config {
     uint32_t id;
     struct replica_member members[REPLICA_MEMBERS_MAX]; /* by rising id */
     uint32_t members_count;
+    uint32_t wait_ms; /* for the leases of an earlier cell; 0: none */
     bool byzantine;
 };
 

@@ -33,12 +33,23 @@ bool config_seats_has(const struct seats_config *c, uint32_t seat)
     return false;
 }
 
+enum err config_choose_wait(uint64_t wait_ms, bool no_wait, uint32_t *ret, char *why)
+{
+    if (no_wait && wait_ms != 0)
+        return settings_refuse(why, "--wait and --no-wait cannot be combined");
+    *ret = wait_ms != 0 || no_wait ? (uint32_t)wait_ms : LIMIT_SESSION_TTL_MAX_MS;
+    return ERR_OK;
+}
+
 static enum err take_founding(const char *text, struct seats_config *c, char *why)
 {
     static const char *const names[] = {
         [FOUNDING_EMPTY] = "empty", [FOUNDING_BACKUP] = "backup", [FOUNDING_NEVER] = "never"};
+    /* A server cannot tell a new disk from a volume that is not mounted. */
+    if (text[0] == '\0')
+        text = names[c->in_memory ? FOUNDING_EMPTY : FOUNDING_NEVER];
     for (c->founding = FOUNDING_EMPTY; c->founding <= FOUNDING_NEVER; c->founding++)
-        if (text[0] == '\0' || strcmp(text, names[c->founding]) == 0)
+        if (strcmp(text, names[c->founding]) == 0)
             return ERR_OK;
     return settings_refuse(why, "founding: expected empty, backup or never, not '%.64s'", text);
 }
@@ -105,9 +116,8 @@ enum err config_seats_take(const struct seats_settings *given, bool shared, stru
     if (!c->has_cell)
         return settings_refuse(why, "%s needs --cell", given->memory ? "--memory" : "--members");
     c->seating.in_memory = given->memory;
-    if (given->no_wait && given->wait_ms != 0)
-        return settings_refuse(why, "--wait and --no-wait cannot be combined");
-    if (config_check_name("--name", name, why) != ERR_OK ||
+    if (config_choose_wait(given->wait_ms, given->no_wait, &c->seating.wait_ms, why) != ERR_OK ||
+        config_check_name("--name", name, why) != ERR_OK ||
         take_founding(given->founding, &c->seating, why) != ERR_OK ||
         take_seats(given->members, c->seat, &c->seating, why) != ERR_OK)
         return ERR_INVALID;
@@ -115,9 +125,6 @@ enum err config_seats_take(const struct seats_settings *given, bool shared, stru
         return settings_refuse(why, "founding: a memory cell with `never` could not begin");
     c->seat = c->seating.seats[c->seating.own].id;
     memcpy(c->seating.name, name, strlen(name) + 1);
-    c->seating.wait_ms = (uint32_t)given->wait_ms;
-    if (given->wait_ms == 0 && !given->no_wait)
-        c->seating.wait_ms = LIMIT_SESSION_TTL_MAX_MS;
     /* A memory cell defaults to a small -wal file, because files on tmpfs take memory too. */
     if (given->memory && c->wal_bytes == 0)
         c->wal_bytes = MIB;

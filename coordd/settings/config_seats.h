@@ -35,6 +35,8 @@ void config_seats_rows(struct seats_settings *given, struct setting rows[SEATS_S
 MUST_USE enum err config_seats_take(const struct seats_settings *given, bool shared,
                                     struct serve_config *c, char *why);
 
+/* Turns the options --wait, which is 0 if it is missing, and --no-wait into a wait. */
+MUST_USE enum err config_choose_wait(uint64_t wait_ms, bool no_wait, uint32_t *ret, char *why);
 bool config_seats_has(const struct seats_config *c, uint32_t seat);
 
 #endif

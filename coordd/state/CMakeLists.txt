@@ -10,6 +10,7 @@ add_library(coord_state STATIC
     command_check.c
     command_table.c
     commands/acl.c
+    commands/begin.c
     commands/compare.c
     commands/force.c
     commands/keep.c

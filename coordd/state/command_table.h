@@ -41,6 +41,7 @@
     ROW(HAND_OVER, hand_over, LEADER)               \
     ROW(COMPARE_STATES, compare_states, LEADER)     \
     ROW(BEGIN_CACHING, begin_caching, LEADER)       \
+    ROW(BEGIN_CELL, begin_cell, LEADER)             \
     ROW(DROP_WITNESS, drop_witness, LEADER)
 
 struct command_traits {

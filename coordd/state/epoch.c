@@ -16,6 +16,11 @@ static uint64_t first_number(const struct state *s)
     return s->epoch << EPOCH_COUNTER_BITS;
 }
 
+static uint64_t first_revision(const struct state *s)
+{
+    return s->root->instance > first_number(s) ? s->root->instance : first_number(s);
+}
+
 static uint64_t highest_counter(const struct state *s)
 {
     const uint64_t counters[] = {s->revision, s->sessions_opened, s->tickets_given,
@@ -33,12 +38,16 @@ uint64_t state_next_epoch_min(const struct state *s)
     return (last > 1 ? last : 1) + 1;
 }
 
+/* Returns 2^20 times this Unix time in seconds. */
+static uint64_t number_at(uint64_t time_ms)
+{
+    return (time_ms / 1000 << EPOCH_COUNTER_BITS) + (time_ms % 1000 << EPOCH_COUNTER_BITS) / 1000;
+}
+
 bool state_is_ahead_of(const struct state *s, uint64_t time_ms)
 {
-    uint64_t allowed =
-        (time_ms / 1000 << EPOCH_COUNTER_BITS) + (time_ms % 1000 << EPOCH_COUNTER_BITS) / 1000;
     /* state_begin_epoch takes an extra revision for each kept lock. */
-    return highest_counter(s) > allowed + state_keeps_count(s);
+    return highest_counter(s) > number_at(time_ms) + state_keeps_count(s);
 }
 
 uint64_t epoch_leap(uint64_t last, uint64_t time_s)
@@ -105,6 +114,8 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
     s->epoch = terms->epoch;
     if (s->time_ms < terms->time_s * 1000)
         s->time_ms = terms->time_s * 1000;
+    if (s->revision == STATE_REVISION_FIRST)
+        node_date_root(s, first_number(s));
     s->revision = s->tickets_given = s->suffixes_given = first_number(s);
     s->sessions_opened = first_number(s);
 
@@ -132,6 +143,30 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
     return losses;
 }
 
+bool state_may_begin_cell(const struct state *s)
+{
+    return s->epoch == 0 && state_is_unused(s);
+}
+
+/* The counters start within a second, so that they rise even if a cell is made again at once. They
+ * start a little behind the clock, so that the first writes do not put them ahead of it. */
+void state_begin_cell(struct state *s, uint32_t wait_ms)
+{
+    enum { BEHIND_MS = 100, EARLIEST_MS = 2000 + BEHIND_MS };
+    uint64_t time_ms = s->time_ms < EARLIEST_MS ? EARLIEST_MS : s->time_ms;
+    if (time_ms > EPOCH_MAX * 1000)
+        time_ms = EPOCH_MAX * 1000;
+    CHECK(state_may_begin_cell(s));
+    s->revision = s->tickets_given = s->suffixes_given = number_at(time_ms - BEHIND_MS);
+    s->epoch = s->revision >> EPOCH_COUNTER_BITS;
+    s->sessions_opened = first_number(s);
+    node_date_root(s, s->revision);
+    history_restart(s);
+    history_begin_batch(s);
+    if (wait_ms > 0)
+        begin_wait(s, wait_ms);
+}
+
 uint64_t state_epoch_wait(const struct state *s)
 {
     return s->epoch != 0 && sessions_find(s, first_number(s)) != NULL ? first_number(s) : 0;
@@ -139,9 +174,25 @@ uint64_t state_epoch_wait(const struct state *s)
 
 bool state_is_unused(const struct state *s)
 {
-    uint64_t first_revision = s->epoch == 0 ? s->root->instance : first_number(s);
     return s->sessions_opened == first_number(s) &&
-           s->revision <= first_revision + state_keeps_count(s);
+           s->revision <= first_revision(s) + state_keeps_count(s);
+}
+
+uint64_t state_lasting_count(const struct state *s)
+{
+    uint64_t count = state_keeps_count(s);
+    for (const struct node *node = node_next(s->root); node != NULL; node = node_next(node))
+        count += node->ephemeral == NULL && !node->transient;
+    return count;
+}
+
+uint64_t state_begun_revision(const struct state *s)
+{
+    uint64_t earliest = first_revision(s);
+    for (const struct node *node = s->root; node != NULL; node = node_next(node))
+        if (node->instance != STATE_REVISION_FIRST && node->instance < earliest)
+            earliest = node->instance;
+    return earliest;
 }
 
 bool state_predates_epoch(const struct state *s, uint64_t number)

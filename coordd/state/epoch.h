@@ -44,14 +44,27 @@ bool state_is_ahead_of(const struct state *s, uint64_t time_ms);
 uint64_t epoch_leap(uint64_t last, uint64_t time_s);
 /* Ends all sessions except those of kept locks, drops the event history and raises all counters and
  * lock generations. No waiter is granted its lock. The values of the leaders whose sessions end are
- * cleared. All other permanent nodes keep their content and content generation. */
+ * cleared. All other permanent nodes keep their content and content generation. A state that has
+ * never changed gets a new root, which dates its history. */
 struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms *terms);
+
+/* The members of a cell from `coordd init` share no clock before they have a leader, so they begin
+ * with a state without an epoch. Their first command calls state_begin_cell, which starts the
+ * counters at the state's time, and begins the wait as state_begin_epoch does. The member list
+ * stays in the first epoch. */
+bool state_may_begin_cell(const struct state *s);
+void state_begin_cell(struct state *s, uint32_t wait_ms);
 
 /* Returns the id of the session whose expiry ends the wait for the earlier epoch's leases, or 0 if
  * the cell does not wait. */
 uint64_t state_epoch_wait(const struct state *s);
 /* True if the state has had no change and no session since the cell or its epoch began. */
 bool state_is_unused(const struct state *s);
+/* Returns the size of what a new epoch would keep: permanent nodes below the root, and kept locks.
+ */
+uint64_t state_lasting_count(const struct state *s);
+/* Returns the earliest revision that is known to be part of this state's history. */
+uint64_t state_begun_revision(const struct state *s);
 /* True if `number`, a session id or a generation, was issued in an earlier epoch. */
 bool state_predates_epoch(const struct state *s, uint64_t number);
 

@@ -65,6 +65,9 @@ struct node *node_deepest(const struct state *s, struct slice path, struct slice
  * NULL for a permanent node. */
 struct node *node_add(struct state *s, struct node *parent, struct slice name,
                       struct session *owner, uint64_t revision);
+enum { STATE_REVISION_FIRST = 1 }; /* 0 means "not asked" in conditions, so the root has 1 */
+/* Makes `revision` the root's instance and each of its generations. */
+void node_date_root(struct state *s, uint64_t revision);
 /* Childless, not locked, not the root. */
 void node_remove(struct state *s, struct node *node, uint64_t revision);
 void node_set_content(struct state *s, struct node *node, struct slice content, uint64_t revision);

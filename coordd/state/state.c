@@ -17,8 +17,6 @@ _Static_assert((int)ERR_NO_SPACE == (int)COORD__V1__STATUS__NO_SPACE, "one table
 _Static_assert((int)ERR_EXPIRED == (int)COORD__V1__STATUS__EXPIRED, "one table of outcomes");
 _Static_assert((int)ERR_CANCELLED == (int)COORD__V1__STATUS__CANCELLED, "one table of outcomes");
 
-enum { FIRST_REVISION = 1 }; /* 0 means "not asked" in conditions, so the root has 1 */
-
 struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
 {
     struct state *s = check_calloc(1, sizeof *s);
@@ -27,9 +25,9 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     record_init(&s->links.record, RECORD_LINK);
     memcpy(s->cell, cell, sizeof s->cell);
     s->feature_level = STATE_FEATURE_LEVEL;
-    s->revision = FIRST_REVISION;
+    s->revision = STATE_REVISION_FIRST;
     s->limits = limits_of_a_new_cell;
-    s->history.floor = FIRST_REVISION; /* of the root's making nobody is told */
+    s->history.floor = STATE_REVISION_FIRST; /* of the root's making nobody is told */
     s->work = &s->own_work;
     list_init(&s->gates_due);
     list_init(&s->contended);
@@ -39,11 +37,9 @@ struct state *state_new(const uint8_t cell[STATE_CELL_ID_BYTES])
     arena_init(&s->arena, SIZE_MAX);
 
     s->seen = check_calloc(NODES_SEEN, sizeof(struct node *));
-    struct node *root = node_new_root(s);
-    root->instance = root->content_generation = root->lock_generation = FIRST_REVISION;
-    root->acl_generation = root->children_generation = FIRST_REVISION;
+    (void)node_new_root(s);
+    node_date_root(s, STATE_REVISION_FIRST);
     ledger_touch(&s->ledger, &s->record);
-    ledger_touch(&s->ledger, &root->record);
     ledger_settle(s);
     return s;
 }

@@ -18,7 +18,7 @@ enum epoch_mark {
 
 struct epoch_facts {
     enum epoch_mark mark;
-    bool founded; /* this member knows that empty seats founded the epoch */
+    bool founded; /* this member knows that empty seats or `coordd init` founded the epoch */
     uint32_t wait_ms;
     uint64_t follows;      /* the last epoch that the operator knew of; 0: not known */
     uint32_t former_count; /* servers that had the data from which the epoch began; 0: none known */

@@ -65,10 +65,8 @@ enum store_result positions_file_open(struct positions_file *f, const char *dire
     got = pread(f->fd, sector, sizeof sector, 0);
     if (got < 0)
         return store_say_errno(why, why_bytes, "read", path);
-    if (decode(f, slice_of(sector, (size_t)got), table, ret_copied)) {
-        f->was_running = sector[CHECKED_BYTES - 1] != 0;
+    if (decode(f, slice_of(sector, (size_t)got), table, ret_copied))
         return STORE_OK;
-    }
     *ret_copied = false;
     errno = positions_file_write(f, slice_of(NULL, 0));
     if (errno != 0)
@@ -76,7 +74,7 @@ enum store_result positions_file_open(struct positions_file *f, const char *dire
     return directory_sync(directory, why, why_bytes);
 }
 
-static int write_sector(const struct positions_file *f, struct slice table, bool running)
+int positions_file_write(const struct positions_file *f, struct slice table)
 {
     struct buffer b = BUFFER_INIT;
     ssize_t written;
@@ -85,9 +83,8 @@ static int write_sector(const struct positions_file *f, struct slice table, bool
     CHECK(table.length <= POSITIONS_TABLE_BYTES_MAX);
     buffer_put_u64(&b, f->stamp);
     buffer_put_slice(&b, table);
-    while (b.length < CHECKED_BYTES - 1)
+    while (b.length < CHECKED_BYTES)
         buffer_put_u8(&b, 0);
-    buffer_put_u8(&b, running);
     buffer_put_u64(&b, hash_bytes(f->incarnation, buffer_slice(&b)));
     uint32_t io = pending_io_begin(IO_WRITE, 0);
     written = pwrite(f->fd, b.data, b.length, 0);
@@ -95,25 +92,6 @@ static int write_sector(const struct positions_file *f, struct slice table, bool
     error = written < 0 ? errno : ENOSPC;
     buffer_release(&b);
     return written == POSITIONS_FILE_BYTES ? 0 : error;
-}
-
-int positions_file_write(const struct positions_file *f, struct slice table)
-{
-    return write_sector(f, table, true);
-}
-
-int positions_file_mark(const struct positions_file *f, bool running)
-{
-    uint8_t sector[POSITIONS_FILE_BYTES];
-    struct buffer table = BUFFER_INIT;
-    bool copied;
-    int error = 0;
-
-    if (pread(f->fd, sector, sizeof sector, 0) == sizeof sector &&
-        decode(f, slice_of(sector, sizeof sector), &table, &copied) && !copied)
-        error = write_sector(f, buffer_slice(&table), running);
-    buffer_release(&table);
-    return error;
 }
 
 /* Drops the file's cached page after a failed sync, and writes its content again (page_cache.h).

@@ -11,16 +11,13 @@
 #define POSITIONS_FILE "positions"
 enum {
     POSITIONS_FILE_BYTES = 512,
-    /* The file's size minus the checksum, stamp, length and running mark. */
-    POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 21,
+    /* The file's size minus the checksum, stamp and length. */
+    POSITIONS_TABLE_BYTES_MAX = POSITIONS_FILE_BYTES - 20,
 };
 
 struct positions_file {
     int fd;
     uint64_t incarnation, stamp;
-    /* The file had the running mark when it was opened: a server did not stop cleanly, or the file
-     * was copied while one ran. Files of old directories lack that mark. */
-    bool was_running;
 };
 
 /* Opens or creates the file in a locked directory, and appends the saved table to `table`.
@@ -29,11 +26,8 @@ struct positions_file {
 MUST_USE enum store_result positions_file_open(struct positions_file *f, const char *directory,
                                                uint64_t incarnation, struct buffer *table,
                                                bool *ret_copied, char *why, size_t why_bytes);
-/* These three return 0 or an errno. */
+/* These two return 0 or an errno. */
 int positions_file_write(const struct positions_file *f, struct slice table);
-/* Sets or clears the running mark, which positions_file_write always sets. A copied or damaged file
- * stays unchanged. */
-int positions_file_mark(const struct positions_file *f, bool running);
 int positions_file_sync(const struct positions_file *f);
 void positions_file_close(struct positions_file *f);
 

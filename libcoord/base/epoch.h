@@ -21,4 +21,9 @@ static inline bool epoch_is_after(uint64_t epoch, uint64_t number)
 #define EPOCH_OUTDATED_FORMAT \
     EPOCH_OUTDATED " it is in epoch %" PRIu64 ", but this client has seen epoch %" PRIu64
 
+/* The way on if a founding finds the backups of two histories. */
+#define EPOCH_ADVICE_ON_BACKUPS                                                                   \
+    "nothing was founded; move the backups of the epoch that you do not want out of each seat's " \
+    "backup_dir"
+
 #endif

@@ -18,6 +18,7 @@
 #include "coordd/os/say.h"
 #include "coordd/state/byzantine/links.h"
 #include "coordd/storage/backup_writer.h"
+#include "coordd/storage/epoch_file.h"
 #include "libcoord/base/check.h"
 #include "libcoord/files/durable.h"
 
@@ -61,11 +62,17 @@ static const char *load_checkpoint(struct rescue *r, struct checkpoint *c)
     return why;
 }
 
-static const char *load(struct rescue *r, const struct inspection *old, struct keys *keys)
+static const char *load(struct rescue *r, const char *dir, const struct inspection *old,
+                        struct keys *keys)
 {
+    struct epoch_facts first;
+    epoch_file_read(dir, CELL_EPOCH_FIRST, &first);
     const struct store_identity *own = store_identity(old->store);
-    struct replica_config config = {
-        .self = own->self, .members_count = own->members_count, .level = LEVEL_LATEST};
+    struct replica_config config = {.self = own->self,
+                                    .members_count = own->members_count,
+                                    .level = LEVEL_LATEST,
+                                    .begins_cell = first.founded,
+                                    .first_wait_ms = first.wait_ms};
     struct bft_replica_config bft_config = {.crypto = keys_crypto(keys)};
     struct replica_durable durable;
     const char *why = NULL;
@@ -154,7 +161,7 @@ int byzantine_recover(const struct epoch_config *c, const struct inspection *old
     EVP_PKEY *unused = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     CHECK(unused != NULL);
     struct keys *keys = keys_new(unused);
-    const char *why = load(&r, old, keys);
+    const char *why = load(&r, c->dir, old, keys);
     int status = COORDD_EXIT_OK;
     if (why != NULL) {
         status =

@@ -22,8 +22,8 @@ static bool adopt_key_set(struct bft_replica *r)
 
 /* Makes the cell's first state, unless a checkpoint has been loaded. It has the founders' key set.
  * If the directory names the level at which the cell begins, the state is at that level, and
- * closed. That level is hashed with the keys, so founders with different first states ignore each
- * other.
+ * closed. That level and the first wait are hashed with the keys, so founders with different first
+ * states ignore each other.
  *
  * Invariant RL2: such a cell has a list on "/" before its first block, so no leader can order a
  * request ahead of that list. */
@@ -39,6 +39,8 @@ static void found_unless_loaded(struct bft_replica *r)
     buffer_put(&r->scratch, first.keys, sizeof first.keys);
     if (r->first_level >= LEVEL_HOLDERS)
         buffer_put_u32(&r->scratch, r->first_level);
+    if (r->config.begins_cell)
+        buffer_put_u32(&r->scratch, r->config.first_wait_ms);
     crypto->hash(crypto->context, buffer_slice(&r->scratch), &first.start);
     buffer_clear(&r->scratch);
     key_set_encode(&first, &r->scratch);

@@ -69,6 +69,25 @@ enum seat_order seat_order_of(const struct seat *s, const struct seat_report pas
     return order;
 }
 
+/* Returns the seat with the most data that `newest` would hide, or -1. A backup from which `newest`
+ * descends hides nothing, because that data was deleted on purpose. */
+static int find_hidden(const struct seat *s, const struct seat_report pass[],
+                       const struct seat_contents *newest)
+{
+    uint64_t most = 2 * newest->size;
+    int holder = -1;
+
+    for (int i = 0; i < (int)s->count; i++) {
+        const struct seat_contents *c = &pass[i].contents;
+
+        if (c->fullest_revision < newest->begun && c->fullest_size > most) {
+            most = c->fullest_size;
+            holder = i;
+        }
+    }
+    return holder;
+}
+
 /* Decides who founds the cell when all seats are empty. The clocks matter, because fencing tokens
  * will start at the founder's time. */
 static struct seat_decision choose_founder(const struct seat *s, const struct seat_report pass[])
@@ -92,6 +111,13 @@ static struct seat_decision choose_founder(const struct seat *s, const struct se
         return wait_for(holders);
     if (newest.rank == 0 && founding == FOUNDING_BACKUP)
         return (struct seat_decision){.move = SEAT_WAIT_FOR_OPERATOR};
+    for (uint32_t i = 0; i < s->count; i++) {
+        int hidden = (holders >> i & 1) != 0 ? find_hidden(s, pass, &pass[i].contents) : -1;
+
+        if (hidden >= 0)
+            return (struct seat_decision){
+                .move = SEAT_WAIT_FOR_CHOICE, .newest = i, .fullest = (uint32_t)hidden};
+    }
     int founder = find_good_clock(s, pass, holders, SEAT_SKEW_MS_GOOD);
 
     if (founder < 0)

@@ -17,6 +17,7 @@
  *   ST5  the founder has the newest backup, and the setting `founding` or an order allows it.
  *   ST6  no member's directory on disk is deleted.
  *   ST7  added seats get votes only when they have the state and make the count of voters odd.
+ *   ST8  no cell is founded from a backup that hides much more data of another history.
  *
  * Pure. */
 #ifndef COORD_SEATS_RULE_SEAT_H
@@ -54,6 +55,13 @@ struct seat_backup {
 
 bool seat_backup_is_newer(struct seat_backup a, struct seat_backup b);
 
+/* What an empty server's backups contain. A cell that was founded empty by mistake writes newer
+ * backups than those of the real data. The sizes are those of state_lasting_count. */
+struct seat_contents {
+    uint64_t size, begun;                    /* of its newest backup; see state_begun_revision */
+    uint64_t fullest_size, fullest_revision; /* of the fullest one of its last few epochs */
+};
+
 /* The phase of a seat. The numbers are sent to other servers. */
 enum seat_phase {
     SEAT_SILENT = 0,   /* no usable answer */
@@ -71,6 +79,7 @@ struct seat_report {
     uint64_t incarnation;
     uint64_t epoch;            /* a member's epoch */
     struct seat_backup backup; /* an empty server's newest backup */
+    struct seat_contents contents;
     bool clock_unset;
     int64_t clock_ahead_ms; /* its clock minus the asker's */
 };
@@ -94,12 +103,13 @@ enum seat_move {
     SEAT_READ_BACKUPS,
     SEAT_WAIT_FOR_CLOCKS,   /* of the seats in `mask` */
     SEAT_WAIT_FOR_OPERATOR, /* the setting `founding` forbids a founding */
+    SEAT_WAIT_FOR_CHOICE,   /* between the backups of the seats `newest` and `fullest` */
     SEAT_TAKEN,             /* another server answers at this seat's address */
 };
 
 struct seat_decision {
     enum seat_move move;
-    uint32_t mask, leader;
+    uint32_t mask, leader, newest, fullest;
 };
 
 /* Returns the most careful order that any seat reports. */

@@ -121,7 +121,7 @@ typedef struct coord_founding {
     char *backup_file;       /* on the founder's machine; "" if no seat had a backup */
     uint64_t backup_time_ms; /* Unix time */
     uint64_t backup_bytes, nodes_count;
-    char *warning; /* a backup with much more data was passed over; or "" */
+    char *warning; /* always "" */
 } coord_founding;
 /* The certificate with which a client has connected. The client may have got a newer one since. */
 typedef struct coord_connected_certificate {
@@ -201,6 +201,7 @@ COORD_API void coord_cell_listing_free(coord_cell_listing *listing);
  * states that no client of an earlier founding holds a lock, so the cell serves at once.
  * Returns COORD_ERR_NODE_EXISTS, and changes nothing, if the cell exists; COORD_ERR_PERMISSION
  * without an operator's certificate; COORD_ERR_UNAVAILABLE if a seat is missing until @deadline_ms;
+ * COORD_ERR_INVALID if the newest backup would hide one with much more data;
  * and COORD_ERR_MAYBE_APPLIED if the seats have taken the order, but have not finished by then. */
 COORD_API COORD_MUST_USE coord_error coord_found(coord_client *client, bool no_wait,
                                                  int64_t deadline_ms);

@@ -104,7 +104,8 @@ static const struct {
                             "restore it like them, or replace it"},
     [ABSENCE_OTHER_START] =
         {"state",
-         "takes no part, because it began with another members.pem, backup or release than the "
+         "takes no part, because it began with another members.pem, backup, wait or release than "
+         "the "
          "others",
          "keep DIR/tls, which has its only key; delete the rest of DIR, and make it again with "
          "their files"},

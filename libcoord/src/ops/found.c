@@ -24,6 +24,7 @@ static coord_error ask(struct call *c, coord_error e)
     if (wait_ms < PAUSE_MS && f->why[0] != '\0')
         return fail(f->is_taken ? COORD_ERR_MAYBE_APPLIED : COORD_ERR_UNAVAILABLE, "%s", f->why);
     m.no_wait = f->no_wait;
+    m.is_first = !f->is_taken;
     return call_ask_all(c, EXECUTE_OF(FOUND, found, &m), &f->asked, 0, wait_ms, asked);
 }
 
@@ -32,6 +33,7 @@ static coord_error asked(struct call *c, coord_error e)
     struct founding *f = c->state;
     if (e != COORD_OK)
         return e;
+    bool was_taken = f->is_taken;
     f->why[0] = '\0';
     for (uint32_t i = 0; i < f->asked.count; i++) {
         const char *why;
@@ -41,8 +43,9 @@ static coord_error asked(struct call *c, coord_error e)
             why = a->message;
         if (status == ERR_PERMISSION)
             return fail(COORD_ERR_PERMISSION, "%s", why);
-        /* Any other refusal but UNAVAILABLE shows that the cell exists. An older member answers
-         * INVALID. */
+        if (status == ERR_INVALID && was_taken)
+            return fail(COORD_ERR_INVALID, "%s", why);
+        /* Any other refusal but UNAVAILABLE shows that the cell exists. */
         if (status != ERR_OK && status != ERR_UNAVAILABLE && !f->is_taken)
             return fail(COORD_ERR_NODE_EXISTS, "the cell exists");
         if (a != NULL && status == ERR_NODE_EXISTS &&

@@ -53,7 +53,7 @@ class Closed(unittest.TestCase):
             own.certs.install(server.id, server.directory)
             own.launch(server)
         own.ok("--deadline", "60s", "put", "/first", "1", seconds=90)
-        self.assertIn("began with another members.pem, backup or release", own.ctl("status").stdout)
+        self.assertIn("began with another members.pem, backup, wait or release", own.ctl("status").stdout)
 
 
 if __name__ == "__main__":

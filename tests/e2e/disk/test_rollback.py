@@ -142,6 +142,7 @@ class OnlyMember(unittest.TestCase):
         self.server.kill()
         shutil.rmtree(self.server.directory)
         os.rename(self.snapshot, self.server.directory)
+        os.unlink(self.server.directory + "/positions")  # a block-level snapshot does not look like a copy
         self.server.start(*self.cell.options)
         self.assertEqual([watch.line(number).split()[0] for number in (4, 5)], ["resync", "absent"])
         self.assertIn("the session expired", watch.complained())

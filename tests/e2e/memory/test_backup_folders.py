@@ -34,7 +34,7 @@ class Case(unittest.TestCase):
 
 
 class Founding(Case):
-    def test_found_names_its_source_and_warns_of_the_data_that_an_empty_epoch_hides(self):
+    def test_found_names_its_source_and_refuses_an_empty_epoch_that_hides_the_data(self):
         c, offsite = self.cell, pathlib.Path(self.cell.top, "offsite")
         self.assertIn("no seat had a backup: the cell is empty, and open to everybody", self.found())
         c.ok("put", "/data", "precious")
@@ -56,9 +56,28 @@ class Founding(Case):
         c.power_off(*c.servers)
         shutil.rmtree(self.folders[2])
         offsite.rename(self.folders[2])
-        said = self.found()
-        self.assertRegex(said, r"restored the backup \S+\.backup of seat [12]: made at \S+, \d+ bytes, 1 node\n.*no access list")
-        self.assertIn("warning: seat 3 has a backup of an earlier epoch with more data", said)
+        c.boot(*c.servers)
+        real, empty = file.name.split("-e")[-1][:10], max(self.folders[0].glob("*.backup")).name.split("-e")[-1][:10]
+        for endpoints in c.endpoints, c.server(3).address:
+            done = c.ctl("--endpoints", endpoints, "--deadline", "60s", "found", "--no-wait")
+            self.assertEqual(done.returncode, 2, done.stderr)
+            self.assertRegex(done.stderr, rf"seat 3 has 1 node in \S+-e{real}-\S+, but seat [12] has 0 in the newer \S+-e{empty}-\S+\.backup")
+            self.assertIn("move the backups of the epoch that you do not want", done.stderr)
+        self.assertFalse(any(server.has_started() for server in c.servers))
+        for folder in self.folders[:2]:
+            shutil.rmtree(folder)
+        self.assertIn("2 nodes", c.ok("--deadline", "60s", "found", "--no-wait"))
+        self.assertEqual(c.ok("get", "/data"), "precious\n")
+
+    def test_data_that_was_deleted_on_purpose_holds_no_founding_up(self):
+        c = self.cell
+        self.found()
+        for words in ("put", "-p", "/data/a", "1"), ("rm", "-r", "/data"):
+            c.ok(*words)
+            self.wait_for_backups()
+            c.power_off(*c.servers)
+            said = self.found()
+        self.assertRegex(said, r"restored the backup \S+\.backup of seat \d: made at \S+, \d+ bytes, 1 node\n.*no access list")
 
 
 class LaterEpoch(Case):

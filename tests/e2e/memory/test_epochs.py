@@ -5,13 +5,15 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shutil
 import unittest
 import urllib.request
 
 from support import cell, manual
-from support.memory_cell import DiskCell, says, token
+from support.memory_cell import DiskCell, MemoryCell, says, token
 
 RECOVER = ("recover", "--force")
+NO_ORIGINAL = "is a copy, and no original answers"
 
 
 def finds(c, words):
@@ -95,27 +97,73 @@ class Seats(Case):
 
 
 class Copies(Case):
-    def test_clones_do_not_dial_and_copies_of_running_servers_wait_for_a_recovery(self):
-        c = self.seats()
-        if pathlib.Path(c.server(1).directory, "positions").read_bytes()[:8] == bytes(8):
+    def waits_on_copies(self, c):
+        if pathlib.Path(c.server(1).directory + ".copy", "positions").read_bytes()[:8] == bytes(8):
             self.skipTest("this file system keeps no birth times")
-        with contextlib.closing(c.start_clones()) as clones:
+        counts = [server.said().count(NO_ORIGINAL) for server in c.servers]
+        c.return_to_copies()
+        for server, count in zip(c.servers, counts):
+            says(server, NO_ORIGINAL, count + 1)
+            self.assertFalse(server.has_started())
+
+    def test_clones_do_not_dial(self):
+        with contextlib.closing(self.seats().start_clones()) as clones:
             for clone in clones.servers:
                 says(clone, "it is a clone")
                 self.assertFalse(clone.has_started())
+
+    def test_copies_of_running_or_stopped_servers_wait_for_a_recovery(self):
+        for is_cold in False, True:
+            with self.subTest(is_cold=is_cold):
+                c = self.seats()
+                for server in c.servers if is_cold else ():
+                    server.stop()
+                c.copy_all()
+                c.start()
+                before = token(c)
+                self.waits_on_copies(c)
+                self.ended(c.begin_epoch(c.server(1), *RECOVER, "--no-wait"))
+                self.assertEqual([s.wait() for s in c.servers[1:]], [cell.REMOVED] * 2)
+                self.assertGreater(token(c), before)
+
+    def test_moving_all_disks_takes_one_step_and_keeps_the_sessions(self):
+        c = self.seats()
+        holder = self.enterContext(c.begin("lock", "--ttl", "60s", "/held", "--", "sh", "-c", "echo $COORD_LOCK_SEQUENCER; exec sleep 300"))
+        sequencer = holder.line().strip()
         for server in c.servers:
             server.stop()
         c.copy_all()
-        c.return_to_copies()
+        self.waits_on_copies(c)
+        self.assertIn("delete the file `positions`", c.server(2).said())
+        os.unlink(c.server(2).directory + "/positions")
+        c.server(2).stop()
         c.start()
-        c.copy_all()
-        before = token(c)
-        c.return_to_copies()
-        for server in c.servers:
-            says(server, "a copy of a server that had not stopped")
-        self.ended(c.begin_epoch(c.server(1), *RECOVER, "--no-wait"))
-        self.assertEqual([s.wait() for s in c.servers[1:]], [cell.REMOVED] * 2)
-        self.assertGreater(token(c), before)
+        c.ok("check", sequencer)
+
+    def test_the_copy_of_an_only_member_waits_too(self):
+        c = self.enterContext(cell.Cell(1))
+        server = c.servers[0]
+        server.stop()
+        if pathlib.Path(server.directory, "positions").read_bytes()[:8] == bytes(8):
+            self.skipTest("this file system keeps no birth times")
+        server.directory = shutil.copytree(server.directory, server.directory + ".copy")
+        server.start()
+        says(server, NO_ORIGINAL)
+        self.assertFalse(server.has_started())
+
+
+class Secured(Case):
+    def test_without_a_certificate_a_new_epoch_is_refused_beside_a_server_that_requires_one(self):
+        for kind in DiskCell, MemoryCell:
+            with self.subTest(kind=kind.__name__), kind(3, tls=True) as old:
+                old.ok("backup", f"{old.top}/backup")
+                survivor, new = old.server(3), f"{old.top}/new"
+                survivor.stop()
+                restore = "restore", "--first", "--no-wait", "--dir", new, "--address", f"127.0.0.1:{cell.free_ports(1)}", f"{old.top}/backup"
+                for words in restore, (*RECOVER, "--dir", survivor.directory):
+                    self.ended(cell.run([cell.COORDD, *words]), 25, "tells only a member")
+                self.assertFalse(os.path.exists(new) or os.path.exists(survivor.directory + "/before-recovery.1"))
+                self.ended(cell.run([cell.COORDD, *restore, "--old-stopped"]))
 
 
 class Disasters(manual.Page):

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shutil
 import time
 import unittest
 
@@ -128,26 +129,26 @@ class Rivals(unittest.TestCase):
 
     def test_a_restarted_copy_does_not_attest_other_copies(self):
         c = self.enterContext(DiskCell(5))
-        running, stopped = c.servers[:3], c.servers[3:]
-        if pathlib.Path(stopped[0].directory, "positions").read_bytes()[:8] == bytes(8):
-            self.skipTest("this file system keeps no birth times")
-        for server in stopped:
-            c.ok("put", "/kept", "1")
-            c.wait_agree()
+        original, copy, other = c.servers[:3]
+        positions = pathlib.Path(copy.directory, "positions")
+        for server in copy, other:
             server.stop()
-        c.copy_all()
-        positions = pathlib.Path(stopped[0].directory, "positions")
+            c.ok("put", "/kept", "1")
+        original.stop()
+        c.kill_all()
         stamp = positions.read_bytes()[:8]
-        c.return_to_copies()
+        if stamp == bytes(8):
+            self.skipTest("this file system keeps no birth times")
+        for server in copy, other:
+            os.rename(server.directory, server.directory + ".original")
+            shutil.copytree(server.directory + ".original", server.directory)
+        c.boot(copy, original)
         cell.until(lambda: positions.read_bytes()[:8] != stamp, cell.READY_S, "one copy saves what the other knows")
         c.kill_all()
-        c.boot(stopped[0])
-        stopped[0].wait_started()
-        words = "a copy of a server that had not stopped"
-        count = running[0].said().count(words)
-        c.boot(running[0])
-        cell.until(lambda: running[0].has_started() or running[0].said().count(words) > count, cell.READY_S, "it decides")
-        self.assertFalse(running[0].has_started())
+        c.boot(copy, other)
+        for server in copy, other:
+            says(server, "is a copy, and no original answers", 1)
+        self.assertFalse(other.has_started())
 
 
 if __name__ == "__main__":

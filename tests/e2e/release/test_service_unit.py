@@ -54,7 +54,7 @@ class Services(manual.Page):
         super().setUp()
         self.hub = self.enterContext(Container(self.root, 3))
         self.machines = [self.enterContext(Container(self.root, number, self.hub)) for number in (1, 2)]
-        self.hub.run(f"coordd init --dir cell --id 1 --cell {'1' * 32} --members 1=10.0.0.3:7400\n"
+        self.hub.run(f"coordd init --no-wait --dir cell --id 1 --cell {'1' * 32} --members 1=10.0.0.3:7400\n"
                      "systemd-run -u cell coordd serve --dir /srv/cell --reserve-mib 0")
 
     def start(self, name, script):

@@ -83,7 +83,7 @@ class Neighbour(unittest.TestCase):
 
     def test_servers_without_settings(self):
         ids = "--cell", cell.CELL_ID
-        self.ok(cell.COORDD, "init", "--dir", "init", "--id", "1", *ids, "--members", f"1={HOST}:7410")
+        self.ok(cell.COORDD, "init", "--no-wait", "--dir", "init", "--id", "1", *ids, "--members", f"1={HOST}:7410")
         self.start(cell.COORDD, "serve", "--dir", "init")
         for name, kind, port in ("seat", (), 7411), ("memory", ("--memory",), 7412):
             seat = "--seat", "1", "--members", f"1={HOST}:{port}", "--no-wait"

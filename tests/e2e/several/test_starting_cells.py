@@ -58,7 +58,7 @@ class Starting(unittest.TestCase):
 
     def test_cells_come_and_go_in_cells_dir(self):
         self.start()
-        self.coordd("init", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
+        self.coordd("init", "--no-wait", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
                     "--members", self.a.members)
         (self.folder / "m").mkdir()
         (self.folder / "m/coordd.conf").write_text(
@@ -144,20 +144,25 @@ class Starting(unittest.TestCase):
             self.assertEqual(self.b.json("status")["state_bytes_max"], 5 << 20)
             self.b.servers[0].stop()
 
-    def test_a_new_first_cell_is_refused_although_the_old_one_has_no_audit_log(self):
+    def test_a_first_start_with_several_cells_needs_the_default_cell(self):
         self.start()
         self.server.stop()
-        for name in ("audit.log", "default-cell"):  # as a follower that was alone in its process
-            pathlib.Path(self.dir, name).unlink(missing_ok=True)
-        self.coordd("init", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
-                    "--members", f"1={self.server.address}")
-        self.assertIn("--default-cell", self.coordd("serve", "--dir", self.folder / "c", "--dir", self.dir, code=2))
+        dirs = pathlib.Path(self.server.directory), pathlib.Path(self.dir)
+        self.coordd("check", "--dir", dirs[1], "--dir", dirs[0])
+        for folder in dirs:
+            (folder / "default-cell").unlink()
+        (self.folder / "b").symlink_to(self.dir)
+        for words in ("--dir", dirs[1]), ("--cells-dir", self.folder):
+            for command in "check", "serve":
+                self.assertIn("needs the setting default_cell", self.coordd(command, "--dir", dirs[0], *words, code=2))
+            self.coordd("check", "--dir", dirs[0], *words, "--default-cell", "a")
+        self.assertFalse(any((folder / "default-cell").exists() for folder in dirs))
 
     def test_a_lost_disk_or_a_moved_member_keeps_only_its_cell_down(self):
         self.start()
         self.server.stop()
         shutil.move(self.dir, self.dir + ".away")
-        self.coordd("init", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
+        self.coordd("init", "--no-wait", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
                     "--members", f"1=127.0.0.1:{cell.free_ports(1)}")
         self.relaunch()
         self.assertIn("its directory is empty or missing", self.server.said())
@@ -171,7 +176,7 @@ class Starting(unittest.TestCase):
         port = cell.free_ports(2)
         self.own.options += ("--metrics-listen", f"127.0.0.1:{port}")
         self.relaunch()
-        self.coordd("init", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
+        self.coordd("init", "--no-wait", "--dir", self.folder / "c", "--id", 1, "--cell", "c" * 32, "--name", "c",
                     "--members", f"{self.a.members},2=127.0.0.1:{port + 1}")
         self.coordd("cell", "start", "--dir", self.folder / "c")
 

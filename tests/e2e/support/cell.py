@@ -10,6 +10,7 @@ build/test.
 
 import atexit
 import contextlib
+import functools
 import json
 import os
 import random
@@ -94,6 +95,12 @@ def measured(what: str, figure: float) -> None:
     print(f"measured: {what}: {figure:g}")
 
 
+@functools.cache
+def no_wait(coordd: str) -> tuple[str, ...]:
+    """The options with which a cell from this program's `init` serves at once. Some scripts run earlier releases."""
+    return ("--no-wait",) if "--no-wait" in run([coordd, "help", "init"]).stdout else ()
+
+
 def _is_free(port):
     with socket.socket() as s:
         # As the servers bind: a port in TIME_WAIT is free.
@@ -154,7 +161,7 @@ class Server:
 
     def init(self, cell_id, members, name="test", *options, program=COORDD):
         done = run([program, "init", "--dir", self.directory, "--id", str(self.id), "--cell",
-                    cell_id, "--name", name, "--members", members, *options])
+                    cell_id, "--name", name, "--members", members, *no_wait(program), *options])
         if done.returncode != 0:
             raise AssertionError("coordd init: " + done.stderr + done.stdout)
 

@@ -107,13 +107,14 @@ class DiskCell(MemoryCell):
         self.configure()
 
     def configure(self, **more: str) -> None:
-        settings = {"cell": self.cell_id, "name": self.name, "reserve_mib": "0", "wal_mib": "1",
+        """An empty value leaves the setting out."""
+        settings = {"cell": self.cell_id, "name": self.name, "reserve_mib": "0", "wal_mib": "1", "founding": "empty",
                     "members": ",".join(f"{s.id}={s.address}" for s in self.servers)}
         if self.certs is not None:
             settings.update(tls="require", tls_dir=str(self.certs.dir / "member-1"),
                             tls_members="*=coord-member-1")
         with open(f"{self.top}/next.conf", "w", encoding="utf-8") as file:
-            file.writelines(f"{key} = {value}\n" for key, value in {**settings, **more}.items())
+            file.writelines(f"{key} = {value}\n" for key, value in {**settings, **more}.items() if value)
         os.replace(f"{self.top}/next.conf", f"{self.top}/seats.conf")
 
     def arguments(self, seat: int) -> tuple[str, ...]:

@@ -34,7 +34,7 @@ class Servers:
         self.folders = itertools.count()
         members = ",".join(f"{i}={ADDRESS}:{7400 + i}" for i in self.ids)
         for i in self.ids:
-            guest.run(f"coordd init --dir /mnt/{i} --id {i} --cell {cell.CELL_ID} --members {members}")
+            guest.run(f"coordd init --no-wait --dir /mnt/{i} --id {i} --cell {cell.CELL_ID} --members {members}")
 
     def ended(self) -> dict[int, int]:
         """Returns the exit status of each member that has ended."""

@@ -39,8 +39,9 @@ static bool one_init(struct one *o, const char *address, const char *id)
     if (mkdtemp(o->top) == NULL)
         return false;
     (void)snprintf(o->directory, sizeof o->directory, "%s/1", o->top);
-    const char *const arguments[] = {COORDD,   "init", "--dir",     o->directory, "--id", "1",
-                                     "--cell", o->id,  "--members", members,      NULL};
+    const char *const arguments[] = {COORDD,       "init",      "--no-wait", "--dir",
+                                     o->directory, "--id",      "1",         "--cell",
+                                     o->id,        "--members", members,     NULL};
     return run(arguments);
 }
 

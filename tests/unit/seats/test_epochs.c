@@ -87,21 +87,21 @@ static void test_epochs__both_sides_follow_the_table(void)
     }
 }
 
-static void test_epochs__copies_of_running_servers_need_a_witness(void)
+static void test_epochs__copies_need_an_original(void)
 {
-    struct epoch_report r = {1, .voters_count = 3, .is_voter = true, .copy = COPY_OF_RUNNING};
+    struct epoch_report r = {1, .voters_count = 3, .is_voter = true, .is_copy = true};
     struct epoch_report all[] = {r, r, r};
     const struct epoch_view v = {all, 3, true, false};
 
     CU_ASSERT(epoch_may_be_rolled_back(&v));
-    all[1].copy = COPY_OF_STOPPED;
-    CU_ASSERT(epoch_may_be_rolled_back(&v));
-    all[2].copy = COPY_OF_STOPPED;
-    CU_ASSERT_FALSE(epoch_may_be_rolled_back(&v));
-    all[2].copy = COPY_NONE;
+    all[2].is_copy = false;
     CU_ASSERT_FALSE(epoch_may_be_rolled_back(&v));
     all[2].number++;
     CU_ASSERT(epoch_may_be_rolled_back(&v));
+    all[0].voters_count = 1;
+    CU_ASSERT(epoch_may_be_rolled_back(&(struct epoch_view){all, 1, true, false}));
+    all[0].is_copy = false;
+    CU_ASSERT_FALSE(epoch_may_be_rolled_back(&v));
 }
 
 static void test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_replace(void)
@@ -152,7 +152,7 @@ int main(int argc, char **argv)
         TEST(test_epochs__one_is_left_when_a_partition_heals),
         TEST(test_epochs__it_suffices_that_one_side_knows_the_address),
         TEST(test_epochs__both_sides_follow_the_table),
-        TEST(test_epochs__copies_of_running_servers_need_a_witness),
+        TEST(test_epochs__copies_need_an_original),
         TEST(test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_replace),
         TEST(test_epochs__backups_of_a_later_epoch_hold_up_only_a_cell_without_a_leader),
     };

@@ -70,6 +70,18 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
         link_applied(&r->service, &r->applying.links, ++r->commands_count, &r->said);
 }
 
+/* Each member runs it by itself, so that no leader can order a request ahead of it. */
+static void begin_cell(struct bft_replica *r)
+{
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT;
+    Coord__V1__BeginCell begin = COORD__V1__BEGIN_CELL__INIT;
+
+    begin.wait_ms = r->config.first_wait_ms;
+    command.op_case = COORD__V1__COMMAND__OP_BEGIN_CELL;
+    command.begin_cell = &begin;
+    run(r, &command);
+}
+
 void apply_time(struct bft_replica *r, uint64_t time_ms)
 {
     buffer_clear(&r->scratch);
@@ -184,6 +196,8 @@ static uint64_t open_session(struct bft_replica *r, struct client_input *m)
         return refuse(r, m, e, why);
     if (m->request->n_requests > 0)
         return refuse(r, m, ERR_INVALID, "requests: the session is not open yet");
+    if (state_epoch_wait(r->state) != 0) /* it was taken before the first block */
+        return refuse(r, m, ERR_UNAVAILABLE, EPOCH_WAITS " for the leases of an earlier cell");
     run(r, &command);
     CHECK(r->said.answers_count == 1);
     answer = unpack_message(&r->blocks.arena, &coord__v1__answer__descriptor,
@@ -294,6 +308,10 @@ bool apply_next(struct bft_replica *r)
     struct bft_hash hash;
     bool skipped;
 
+    if (r->config.begins_cell && state_may_begin_cell(r->state)) {
+        begin_cell(r);
+        return true;
+    }
     if (m->session != 0 && m->next < m->request->n_requests) {
         run_request(r, m, m->request->requests[m->next++]);
     } else if (m->session != 0) {

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "libcoord/base/epoch.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
@@ -51,8 +52,6 @@ static void describe_source(const coord_status *s, bool is_json)
         print_line("the backup has no access list: the cell is open to everybody who reaches it");
     else if (!f->has_access_lists && strcmp(founder->tls_setting, "require") == 0)
         print_line("only operators have rights, and the user in the servers' setting first_admin");
-    if (f->warning[0] != '\0')
-        print_line("warning: %s", f->warning);
 }
 
 static void report(coord_client *client, bool has_founded, bool is_json)
@@ -81,13 +80,16 @@ static int found_cell(struct cell *cell, const struct arguments *a)
     options.flags = COORD_CLIENT_NO_WAIT;
     options.cell = cell->name;
     coord_error error = coord_client_open(cell->endpoints, &options, &client);
-    if (error == COORD_OK)
+    bool is_open = error == COORD_OK;
+    if (is_open)
         error = coord_found(client, option_is_set(a, &option_first), a->deadline_ms);
     int code = EXIT_DONE;
     if (error != COORD_OK && error != COORD_ERR_NODE_EXISTS)
         code = cell_refused(cell, "found", error);
     else
         report(client, error == COORD_OK, a->format == OUTPUT_JSON);
+    if (is_open && error == COORD_ERR_INVALID)
+        text_message(EPOCH_ADVICE_ON_BACKUPS ", and run `coordctl found` again");
     coord_client_close(client);
     return code;
 }

@@ -1,6 +1,6 @@
 /* build_date.h - the program's build date. A clock that shows an earlier time has not been set. */
-#ifndef COORD_SEATS_BUILD_DATE_H
-#define COORD_SEATS_BUILD_DATE_H
+#ifndef COORD_ADMIN_BUILD_DATE_H
+#define COORD_ADMIN_BUILD_DATE_H
 
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 /* build_date.c - see build_date.h. */
-#include "coordd/seats/build_date.h"
+#include "coordd/admin/build_date.h"
 
 uint64_t build_date_ms(void)
 {
