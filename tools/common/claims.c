@@ -28,8 +28,8 @@ struct claims claims_count(coord_session *reader, const coord_lock_info *lock, i
 
 cJSON *claims_add_json(cJSON *array, struct claims claims)
 {
-    locks_add_json(array, claims.lock->path, claims.lock);
-    cJSON *object = cJSON_GetArrayItem(array, cJSON_GetArraySize(array) - 1);
+    cJSON *object = lock_json(claims.lock->path, claims.lock);
+    cJSON_AddItemToArray(array, object);
     json_add_u64(object, "holders_count", claims.holders_count);
     json_add_u64(object, "waiters_count", claims.waiters_count);
     return object;

@@ -123,6 +123,61 @@ char *json_format(cJSON *object, bool line)
     return text;
 }
 
+/* cJSON indents by a tab for each object and each array. A line feed in a string is escaped. */
+static void print_indented(const char *text, size_t length, unsigned depth, FILE *out)
+{
+    for (const char *end = text + length, *feed; text < end; text = feed + 1) {
+        if ((feed = memchr(text, '\n', (size_t)(end - text))) == NULL) {
+            fwrite(text, 1, (size_t)(end - text), out);
+            return;
+        }
+        fwrite(text, 1, (size_t)(feed + 1 - text), out);
+        for (unsigned i = 0; i < depth; i++)
+            putc('\t', out);
+    }
+}
+
+static struct json_list open_list(cJSON *head, const char *name, unsigned depth, FILE *out)
+{
+    cJSON_AddArrayToObject(head, name);
+    char *text = json_format(head, false);
+    print_indented(text, strlen(text) - strlen("]\n}"), depth, out);
+    free(text);
+    return (struct json_list){.out = out, .depth = depth};
+}
+
+static void separate(struct json_list *l)
+{
+    if (l->has_items)
+        fputs(", ", l->out);
+    l->has_items = true;
+}
+
+struct json_list json_list_begin(cJSON *head, const char *name, FILE *out)
+{
+    return open_list(head, name, 0, out);
+}
+
+void json_list_add(struct json_list *l, cJSON *item)
+{
+    char *text = json_format(item, false);
+    separate(l);
+    print_indented(text, strlen(text), l->depth + 2, l->out);
+    free(text);
+}
+
+struct json_list json_list_nest(struct json_list *l, cJSON *head, const char *name)
+{
+    separate(l);
+    return open_list(head, name, l->depth + 2, l->out);
+}
+
+void json_list_end(const struct json_list *l)
+{
+    const char *text = l->depth == 0 ? "]\n}\n" : "]\n}";
+    print_indented(text, strlen(text), l->depth, l->out);
+}
+
 void json_finish(cJSON *object, bool line, FILE *out)
 {
     char *text = json_format(object, line);

@@ -22,6 +22,21 @@ void json_finish(cJSON *object, bool line, FILE *out);
 /* The same, but returns the text without a final line feed. The caller frees it. */
 char *json_format(cJSON *object, bool line);
 
+/* Prints an object whose last member is a long array, one item at a time. The text is that of
+ * json_finish. */
+struct json_list {
+    FILE *out;
+    unsigned depth; /* of the array's owner; the outermost object has 0 */
+    bool has_items;
+};
+/* Prints `head` up to its new array `name`, and deletes it. */
+struct json_list json_list_begin(cJSON *head, const char *name, FILE *out);
+/* Prints the item, and deletes it. */
+void json_list_add(struct json_list *l, cJSON *item);
+/* Like json_list_begin, for an item of `l`. End the result before `l` goes on. */
+struct json_list json_list_nest(struct json_list *l, cJSON *head, const char *name);
+void json_list_end(const struct json_list *l);
+
 /* NULL if the kind is no change. */
 const char *event_word(coord_event_kind kind);
 /* "exclusive", "shared" or "free". */

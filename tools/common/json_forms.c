@@ -51,7 +51,7 @@ static void kept_json(cJSON *holders, const coord_lock_info *lock)
     }
 }
 
-void locks_add_json(cJSON *array, const char *path, const coord_lock_info *lock)
+cJSON *lock_json(const char *path, const coord_lock_info *lock)
 {
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "path", path);
@@ -60,10 +60,10 @@ void locks_add_json(cJSON *array, const char *path, const coord_lock_info *lock)
     locks_claims_json(object, "holders", lock->holders, lock->holders_count);
     kept_json(cJSON_GetObjectItem(object, "holders"), lock);
     locks_claims_json(object, "waiters", lock->waiters, lock->waiters_count);
-    cJSON_AddItemToArray(array, object);
+    return object;
 }
 
-void sessions_add_json(cJSON *array, const coord_session_info *s, bool own)
+cJSON *session_json(const coord_session_info *s, bool own)
 {
     cJSON *object = cJSON_CreateObject();
     json_add_u64(object, "session", s->session);
@@ -79,7 +79,7 @@ void sessions_add_json(cJSON *array, const coord_session_info *s, bool own)
     json_add_bool(object, "killed", s->killed);
     json_add_bool(object, "kept", s->kept);
     json_add_bool(object, "own", own);
-    cJSON_AddItemToArray(array, object);
+    return object;
 }
 
 static void add_byzantine(cJSON *object, const coord_member_list *list)

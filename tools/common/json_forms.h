@@ -10,11 +10,11 @@ enum { QUOTA_KINDS_COUNT = COORD_QUOTA_LISTS + 1 };
 const char *quota_kind_word(uint32_t kind);
 /* "exclusive" or "shared". */
 const char *mode_word(const coord_claim *c);
-void locks_add_json(cJSON *array, const char *path, const coord_lock_info *lock);
+cJSON *lock_json(const char *path, const coord_lock_info *lock);
 /* An array of that name, of holders or waiters. */
 void locks_claims_json(cJSON *object, const char *name, const coord_claim *claims, size_t count);
 /* own: it is the session through which we ask. */
-void sessions_add_json(cJSON *array, const coord_session_info *s, bool own);
+cJSON *session_json(const coord_session_info *s, bool own);
 
 /* Adds the fields that describe the whole cell: epoch, configuration, level. */
 void json_add_cell(cJSON *object, const coord_member_list *list);

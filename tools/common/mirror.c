@@ -24,11 +24,20 @@ struct update {
     struct mirror *m;
     struct problem *why;
     struct tree fresh;
-    uint64_t newest; /* the highest revision that modified a node of `fresh` */
-    size_t expected; /* the children that those nodes had when they were read */
-    sem_t answered;
+    struct tree thinned; /* the nodes of `fresh` that may have lost a child since the last update */
+    uint64_t newest;     /* the highest revision that modified a node of `fresh` */
+    size_t expected;     /* the children that those nodes had when they were read */
+};
+
+/* The watch of a source, and the last request about it. It is the context of their callbacks. */
+struct mirror_source {
+    struct mirror *m;
+    const struct source *source;
+    coord_watch *watch; /* owned; NULL while it is closed */
+    sem_t *answered;
+    bool is_asked;
     coord_error error;
-    const char *path; /* of the last read, which gave the rest */
+    char *detail; /* owned */
     uint64_t revision;
     size_t children_count;
 };
@@ -49,7 +58,7 @@ static size_t change_bytes(const struct change *c)
 
 static void on_event(void *context, const coord_event *e)
 {
-    struct mirror *m = context;
+    struct mirror *m = ((struct mirror_source *)context)->m;
     pthread_mutex_lock(&m->mutex);
     m->has_gap |= e->kind == COORD_EVENT_RESYNC || m->queued_bytes > MIRROR_QUEUE_BYTES_MAX;
     if (!m->has_gap) {
@@ -127,6 +136,8 @@ static void keep(void *context, const struct walk_node *node)
     struct update *u = context;
     if (node->stat->modified_revision > u->newest)
         u->newest = node->stat->modified_revision;
+    if (node->stat->children_generation > u->m->revision && u->m->nodes.count > 0)
+        (void)tree_set(&u->thinned, node->path, "", 0);
     u->expected += node->stat->children_count;
     set_kind(tree_set(&u->fresh, node->path, node->value, node->length),
              node->stat->owner_session != 0, walk_is_only_a_lock(node->stat),
@@ -159,16 +170,55 @@ static coord_error confirm_deletion(struct update *u, const char *path)
     return error == COORD_ERR_PERMISSION ? COORD_OK : explain(u, path, error, coord_error_detail());
 }
 
-static coord_error confirm_deletions(struct update *u, const struct tree *old, const char *path)
+/* The nodes that are gone, and whose parents show a change. */
+struct missing {
+    struct source *list; /* owned, and each path */
+    size_t count;
+};
+
+static coord_error find_missing(struct update *u, const struct tree *old, const char *path,
+                                bool is_parent_thinned, struct missing *missing)
 {
-    if (old->exists && tree_find(&u->fresh, path) == NULL)
-        return confirm_deletion(u, path);
+    if (old->exists && tree_find(&u->fresh, path) == NULL) {
+        if (!is_parent_thinned)
+            return confirm_deletion(u, path);
+        if ((missing->count & (missing->count - 1)) == 0) /* it doubles at powers of two */
+            missing->list =
+                memory_resize(missing->list, 2 * missing->count + 1, sizeof(*missing->list));
+        missing->list[missing->count++] = (struct source){walk_address(path), false};
+        return COORD_OK;
+    }
+    bool is_thinned = tree_find(&u->thinned, path) != NULL;
     coord_error error = COORD_OK;
     for (size_t i = 0; i < old->count && error == COORD_OK; i++) {
         char *child = tree_path(path, old->children[i].name);
-        error = confirm_deletions(u, &old->children[i], child);
+        error = find_missing(u, &old->children[i], child, is_thinned, missing);
         free(child);
     }
+    return error;
+}
+
+static void ignore(void *context, const struct walk_node *node)
+{
+    (void)context, (void)node;
+}
+
+/* A change of its parent explains why a node is gone, unless a read of the node is refused. */
+static coord_error confirm_deletions(struct update *u)
+{
+    const struct mirror *m = u->m;
+    struct missing missing = {0};
+    struct walk w = {.session = m->session,
+                     .deadline_ms = m->deadline_ms,
+                     .skips_values = true,
+                     .bytes_max = SIZE_MAX,
+                     .visit = ignore};
+    coord_error error = find_missing(u, &m->nodes, "/", false, &missing);
+    if (error == COORD_OK && missing.count > 0)
+        error = walk_run(&w, missing.list, missing.count, u->why);
+    while (missing.count > 0)
+        free((char *)(uintptr_t)missing.list[--missing.count].path);
+    free(missing.list);
     return error;
 }
 
@@ -193,53 +243,86 @@ static coord_error read_after_gap(struct update *u)
                      .progress = m->progress};
     coord_error error = walk_run(&w, m->sources, m->sources_count, u->why);
     if (error == COORD_OK)
-        error = confirm_deletions(u, &m->nodes, "/");
+        error = confirm_deletions(u);
     if (error == COORD_OK) {
         tree_release(&m->nodes);
         m->nodes = u->fresh;
         u->fresh = (struct tree){0};
     }
     tree_release(&u->fresh);
+    tree_release(&u->thinned);
     return error;
 }
 
 /* ---- updating ---- */
 
-static coord_error open_watches(struct update *u)
+static void on_answer(void *context, const coord_result *result)
 {
-    for (struct mirror *m = u->m; m->watches_count < m->sources_count; m->watches_count++) {
-        const struct source *s = &m->sources[m->watches_count];
-        coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
-        options.what |= COORD_WATCH_VALUE | (s->subtree ? COORD_WATCH_SUBTREE : 0U);
-        coord_error error =
-            coord_watch_open_with(m->session, s->path, &options, on_event, m, m->deadline_ms, NULL,
-                                  &m->watches[m->watches_count]);
-        if (error != COORD_OK)
-            return explain(u, s->path, error, coord_error_detail());
+    struct mirror_source *q = context;
+    q->error = result->error;
+    q->detail = result->error != COORD_OK ? memory_join(result->detail, "", "") : NULL;
+    q->revision = result->revision;
+    q->children_count = result->error == COORD_OK ? result->stat.children_count : 0;
+    if (result->watch != NULL)
+        q->watch = result->watch;
+    sem_post(q->answered);
+}
+
+/* Asks about each source that `ask` takes, all at once, and waits for the answers. Returns the
+ * first failure. */
+static coord_error ask_all(struct update *u, bool (*ask)(struct mirror_source *q, coord_error *ret))
+{
+    struct mirror *m = u->m;
+    coord_error first = COORD_OK;
+    sem_t answered;
+    sem_init(&answered, 0, 0);
+    for (size_t next = 0; next < m->sources_count;) {
+        size_t asked = 0;
+        for (; next < m->sources_count && asked < COORD_ASYNC_MAX; next++) {
+            struct mirror_source *q = &m->followed[next];
+            coord_error error = COORD_OK;
+            q->answered = &answered;
+            q->is_asked = ask(q, &error);
+            asked += q->is_asked;
+            if (error != COORD_OK)
+                on_answer(q, &(coord_result){.error = error, .detail = coord_error_detail()});
+        }
+        while (asked > 0)
+            asked -= sem_wait(&answered) == 0;
     }
-    return COORD_OK;
+    sem_destroy(&answered);
+    for (size_t i = 0; i < m->sources_count; i++) {
+        struct mirror_source *q = &m->followed[i];
+        if (first == COORD_OK && q->is_asked)
+            first = explain(u, m->sources[i].path, q->error, q->detail);
+        free(q->detail);
+        q->detail = NULL;
+    }
+    return first;
 }
 
-static void on_revision(void *context, const coord_result *result)
+static bool open_watch(struct mirror_source *q, coord_error *ret)
 {
-    struct update *u = context;
-    u->revision = result->revision;
-    u->children_count = result->error == COORD_OK ? result->stat.children_count : 0;
-    u->error = explain(u, u->path, result->error, result->detail);
-    sem_post(&u->answered);
+    const struct mirror *m = q->m;
+    const struct source *s = q->source;
+    coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
+    if (q->watch != NULL)
+        return false;
+    options.what |= COORD_WATCH_VALUE | (s->subtree ? COORD_WATCH_SUBTREE : 0U);
+    *ret = coord_watch_open_with_async(m->session, s->path, &options, on_event, m->deadline_ms,
+                                       on_answer, q);
+    return true;
 }
 
-/* Asynchronous, because a blocking call waits only half a second for earlier events. */
-static coord_error read_revision(struct update *u, const char *path)
+/* Asynchronous also for one source, because a blocking call waits only half a second for earlier
+ * events. */
+static bool read_revision(struct mirror_source *q, coord_error *ret)
 {
-    u->path = path;
-    coord_error error =
-        coord_stat_get_async(u->m->session, path, u->m->deadline_ms, on_revision, u);
-    if (error != COORD_OK)
-        return explain(u, path, error, coord_error_detail());
-    while (sem_wait(&u->answered) != 0)
-        continue;
-    return u->error;
+    const struct mirror *m = q->m;
+    if (q != m->followed && !q->source->subtree)
+        return false;
+    *ret = coord_stat_get_async(m->session, q->source->path, m->deadline_ms, on_answer, q);
+    return true;
 }
 
 /* False if there is a gap. */
@@ -256,34 +339,40 @@ static bool replay(struct mirror *m, uint64_t revision)
 }
 
 /* The copy and the last read are of one revision, so this is exact however fast children change. */
-static void count_hidden(struct update *u)
+static void count_hidden(const struct mirror_source *q)
 {
-    const char *path = paths_inside(u->path);
-    const struct tree *node = tree_find(&u->m->nodes, path);
+    const char *path = paths_inside(q->source->path);
+    const struct tree *node = tree_find(&q->m->nodes, path);
     if (node == NULL)
         return;
-    size_t hidden = u->children_count;
+    size_t hidden = q->children_count;
     for (size_t i = 0; i < node->count && hidden > 0; i++)
         hidden -= node->children[i].exists;
-    tree_set_hidden(&u->m->nodes, path, hidden);
+    tree_set_hidden(&q->m->nodes, path, hidden);
 }
 
+/* A read that was sent again may have a later revision than those behind it. All are then read
+ * again. */
 static coord_error catch_up(struct update *u, bool *ret_complete)
 {
     struct mirror *m = u->m;
+    uint64_t revision = 0;
     bool is_whole = true;
-    for (size_t i = 0; i < m->sources_count && is_whole; i++) {
-        if (i > 0 && !m->sources[i].subtree)
+    coord_error error = ask_all(u, read_revision);
+    for (size_t i = 0; i < m->sources_count && is_whole && error == COORD_OK; i++) {
+        const struct mirror_source *q = &m->followed[i];
+        if (!q->is_asked)
             continue;
-        coord_error error = read_revision(u, m->sources[i].path);
-        if (error != COORD_OK)
-            return error;
-        is_whole = replay(m, u->revision);
-        if (is_whole && m->sources[i].subtree)
-            count_hidden(u);
+        if (q->revision < revision)
+            return COORD_OK;
+        if (q->revision > revision || i == 0)
+            is_whole = replay(m, q->revision);
+        revision = q->revision;
+        if (is_whole && q->source->subtree)
+            count_hidden(q);
     }
-    *ret_complete = is_whole && !tree_has_unknown(&m->nodes);
-    return COORD_OK;
+    *ret_complete = error == COORD_OK && is_whole && !tree_has_unknown(&m->nodes);
+    return error;
 }
 
 coord_error mirror_update(struct mirror *m, coord_session *session, struct problem *why)
@@ -292,8 +381,7 @@ coord_error mirror_update(struct mirror *m, coord_session *session, struct probl
     struct update u = {.m = m, .why = why};
     m->session = session;
     m->client = NULL;
-    sem_init(&u.answered, 0, 0);
-    coord_error error = open_watches(&u);
+    coord_error error = ask_all(&u, open_watch);
     for (int round = 1; error == COORD_OK; round++) {
         bool is_complete = false;
         error = read_after_gap(&u);
@@ -310,7 +398,6 @@ coord_error mirror_update(struct mirror *m, coord_session *session, struct probl
         error = check_size(&u, tree_bytes(&m->nodes));
     if (error != COORD_OK || tree_hidden(&m->nodes) > 0)
         mark_gap(m);
-    sem_destroy(&u.answered);
     return error;
 }
 
@@ -342,22 +429,21 @@ coord_error mirror_read_once(struct mirror *m, coord_client *client, coord_sessi
     struct update u = {.m = m, .why = why};
     m->session = reader;
     m->client = client;
-    sem_init(&u.answered, 0, 0);
-    coord_error error = read_revision(&u, m->sources[0].path);
-    sem_destroy(&u.answered);
+    coord_error error = ask_all(&u, read_revision);
+    uint64_t revision = m->followed->revision;
     if (error == COORD_OK)
         error = read_after_gap(&u);
     mark_gap(m);
     /* The history omits the nodes that the reader may no longer read. */
-    *ret_exact = error == COORD_OK && u.newest <= u.revision &&
-                 count_children(&m->nodes) == u.expected && is_unchanged_since(m, u.revision);
+    *ret_exact = error == COORD_OK && u.newest <= revision &&
+                 count_children(&m->nodes) == u.expected && is_unchanged_since(m, revision);
     if (!*ret_exact) {
         tree_release(&m->nodes);
         m->nodes = (struct tree){0};
         return error;
     }
-    m->revision = u.revision;
-    count_hidden(&u);
+    m->revision = revision;
+    count_hidden(m->followed);
     return check_size(&u, tree_bytes(&m->nodes));
 }
 
@@ -367,17 +453,21 @@ void mirror_init(struct mirror *m, const struct source *sources, size_t count, i
     *m = (struct mirror){.sources = sources,
                          .sources_count = count,
                          .deadline_ms = deadline_ms,
-                         .watches = memory_resize(NULL, count, sizeof(coord_watch *)),
+                         .followed = memory_resize(NULL, count, sizeof(*m->followed)),
                          .wake = wake,
                          .tail = &m->changes,
                          .has_gap = true};
+    for (size_t i = 0; i < count; i++)
+        m->followed[i] = (struct mirror_source){.m = m, .source = &sources[i]};
     pthread_mutex_init(&m->mutex, NULL);
 }
 
 void mirror_detach(struct mirror *m)
 {
-    while (m->watches_count > 0)
-        coord_watch_close(m->watches[--m->watches_count]);
+    for (struct mirror_source *q = m->followed; q < m->followed + m->sources_count; q++) {
+        coord_watch_close(q->watch);
+        q->watch = NULL;
+    }
     mark_gap(m);
 }
 
@@ -386,6 +476,6 @@ void mirror_release(struct mirror *m)
     mirror_detach(m);
     take_changes(m, UINT64_MAX, NULL);
     tree_release(&m->nodes);
-    free(m->watches);
+    free(m->followed);
     pthread_mutex_destroy(&m->mutex);
 }

@@ -33,10 +33,9 @@ struct mirror {
     size_t sources_count;
     int64_t deadline_ms;
     void (*wake)(void);
-    coord_session *session; /* borrowed until mirror_detach */
-    coord_client *client;   /* as in struct walk */
-    coord_watch **watches;  /* owned */
-    size_t watches_count;
+    coord_session *session;         /* borrowed until mirror_detach */
+    coord_client *client;           /* as in struct walk */
+    struct mirror_source *followed; /* owned; one for each source */
 
     pthread_mutex_t mutex;          /* guards the rest */
     struct change *changes, **tail; /* owned */

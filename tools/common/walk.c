@@ -19,6 +19,12 @@ enum { RECOUNTS_MAX = 8 };
 
 enum { SESSIONLESS_REQUESTS_MAX = 1000 };
 
+/* The window is in units of a request whose answer is known to be short. It holds a full page of
+ * such children and the request for the next page. */
+enum { SHORT_BYTES = 2048, SHORT_CHILDREN = 16, LONG_COST = 8 };
+enum { WINDOW = WALK_REQUESTS_MAX * LONG_COST };
+_Static_assert((int)WINDOW <= (int)COORD_ASYNC_MAX, "a session refuses more");
+
 struct tally {
     coord_stat before; /* of the parent */
     size_t listed;
@@ -31,7 +37,8 @@ struct task {
     enum task_kind kind;
     size_t source;
     char *path, *after; /* owned; `after` may be NULL, and is the child in TASK_PARENT */
-    size_t answers_at_start;
+    bool is_short;
+    size_t cost, answers_at_start;
     struct tally tally;
     char *who; /* owned; in TASK_PARENT our own name, about which we may always ask */
 };
@@ -44,7 +51,7 @@ struct walker {
     pthread_mutex_t mutex; /* guards the rest */
     pthread_cond_t has_room;
     struct task *queue, **tail; /* owned */
-    size_t in_flight, window, answers, visited, bytes;
+    size_t in_flight, window, pushed, answers, visited, bytes;
     bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
     coord_error error;
 };
@@ -65,7 +72,20 @@ static struct task *push(struct walker *k, enum task_kind kind, size_t source, c
                        .after = after != NULL ? memory_copy(after, strlen(after)) : NULL};
     *k->tail = t;
     k->tail = &t->next;
+    k->pushed++;
     return t;
+}
+
+/* Moves the task that was pushed last to the head of the queue. `tail` is k->tail from before. */
+static void hurry(struct walker *k, struct task **tail)
+{
+    struct task *t = *tail;
+    if (tail == &k->queue)
+        return;
+    *tail = NULL;
+    k->tail = tail;
+    t->next = k->queue;
+    k->queue = t;
 }
 
 static struct task *pop(struct walker *k)
@@ -97,19 +117,26 @@ static void visit(struct walker *k, struct walk_node node)
         node.value = "";
     k->w->visit(k->w->context, &node);
     k->visited++;
-    if (k->sources[node.source].subtree && node.stat->children_count > 0 &&
-        (k->w->enters == NULL || k->w->enters(k->w->context, &node)))
-        push(k, k->w->skips_values ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL)
-            ->tally = (struct tally){.before = *node.stat};
+    if (!k->sources[node.source].subtree || node.stat->children_count == 0 ||
+        (k->w->enters != NULL && !k->w->enters(k->w->context, &node)))
+        return;
+    struct task *t =
+        push(k, k->w->skips_values ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL);
+    t->tally = (struct tally){.before = *node.stat};
+    t->is_short = k->w->skips_values && node.stat->children_count <= SHORT_CHILDREN;
 }
 
-/* `after` is NULL at the end of the listing. */
+/* `after` is NULL at the end of the listing. The next page does not wait for the children of this
+ * one, because nothing else can hide its round trip. */
 static void follow_listing(struct walker *k, const struct task *t, size_t listed, const char *after)
 {
+    struct task **tail = k->tail;
     struct tally tally = t->tally;
     tally.listed += listed;
     if (after != NULL || tally.listed < tally.before.children_count)
         push(k, after != NULL ? TASK_PAGE : TASK_RECOUNT, t->source, t->path, after)->tally = tally;
+    if (after != NULL)
+        hurry(k, tail);
 }
 
 static void take_children(struct walker *k, const struct task *t, const coord_children *all)
@@ -130,7 +157,8 @@ static void take_page(struct walker *k, const struct task *t, const coord_listin
         if (k->w->skips_values)
             visit(k, (struct walk_node){t->source, path, "", 0, &page->entries[i].stat});
         else
-            push(k, TASK_NODE, t->source, path, NULL);
+            push(k, TASK_NODE, t->source, path, NULL)->is_short =
+                page->entries[i].stat.content_bytes <= SHORT_BYTES;
         free(path);
     }
     bool more = page->more && page->count > 0;
@@ -142,7 +170,7 @@ static void take_recount(struct walker *k, const struct task *t, const coord_sta
     size_t hidden = unreadable_count(&t->tally.before, t->tally.listed, now);
     if (hidden > 0) {
         tree_set_hidden(k->w->unreadable, t->path, hidden);
-        if (!k->has_lists[t->source])
+        if (!k->has_lists[t->source] && !k->w->skips_islands)
             push(k, TASK_LISTS, t->source, paths_inside(k->sources[t->source].path), NULL);
         k->has_lists[t->source] = true;
     } else if (now->children_count > t->tally.listed && t->tally.recounts < RECOUNTS_MAX) {
@@ -187,6 +215,8 @@ static void take(struct walker *k, const struct task *t, const coord_result *r)
     k->answers += r->error == COORD_OK || r->error == COORD_ERR_NO_NODE;
     if (k->error != COORD_OK || r->error == COORD_ERR_NO_NODE)
         return;
+    if (r->error == COORD_OK && r->revision != 0 && r->revision < k->w->oldest_revision)
+        k->w->oldest_revision = r->revision;
     if (r->error != COORD_OK)
         take_failure(k, t, r);
     else if (t->kind == TASK_CHILDREN)
@@ -194,7 +224,8 @@ static void take(struct walker *k, const struct task *t, const coord_result *r)
     else if (t->kind == TASK_PAGE)
         take_page(k, t, r->listing);
     else if (t->kind == TASK_NODE)
-        visit(k, (struct walk_node){t->source, t->path, r->content, r->length, &r->stat});
+        visit(k, (struct walk_node){t->source, t->path, r->content,
+                                    k->w->skips_values ? 0 : r->length, &r->stat});
     else if (t->kind == TASK_RECOUNT)
         take_recount(k, t, &r->stat);
     else if (t->kind == TASK_LISTS)
@@ -209,8 +240,9 @@ static void on_answer(void *context, const coord_result *result)
     struct walker *k = t->walker;
     pthread_mutex_lock(&k->mutex);
     take(k, t, result);
+    k->in_flight -= t->cost;
     task_free(t);
-    if (--k->in_flight <= k->window / 2)
+    if (k->in_flight <= k->window / 2)
         pthread_cond_signal(&k->has_room);
     pthread_mutex_unlock(&k->mutex);
 }
@@ -218,17 +250,24 @@ static void on_answer(void *context, const coord_result *result)
 static void start(const struct walk *w, struct task *t)
 {
     char *path = walk_address(t->path);
+    coord_read_options options = COORD_READ_OPTIONS_INIT;
     coord_error error;
-    if (t->kind == TASK_CHILDREN)
+    options.freshness = w->freshness;
+    if (w->freshness == COORD_STALE && t->kind == TASK_PAGE)
+        error = coord_list_stale_async(w->client, path, t->after, 0, w->deadline_ms, on_answer, t);
+    else if (w->freshness == COORD_STALE)
+        error = coord_get_stale_async(w->client, path, w->deadline_ms, on_answer, t);
+    else if (t->kind == TASK_CHILDREN)
         error = coord_children_get_async(w->session, path, w->deadline_ms, on_answer, t);
     else if (t->kind == TASK_PAGE)
-        error = coord_list_async(w->session, path, t->after, 0, w->deadline_ms, on_answer, t);
+        error = coord_list_with_async(w->session, path, t->after, 0, &options, w->deadline_ms,
+                                      on_answer, t);
     else if (t->kind == TASK_LISTS)
         error = coord_acls_async(w->session, path, w->deadline_ms, on_answer, t);
     else if (t->kind == TASK_PARENT)
         error = coord_acl_get_async(w->session, path, t->who, w->deadline_ms, on_answer, t);
     else if (w->skips_values || t->kind == TASK_RECOUNT)
-        error = coord_stat_get_async(w->session, path, w->deadline_ms, on_answer, t);
+        error = coord_stat_get_with_async(w->session, path, &options, w->deadline_ms, on_answer, t);
     else
         error = coord_get_async(w->session, path, w->deadline_ms, on_answer, t);
     free(path);
@@ -242,24 +281,22 @@ static void move_to_session(struct walk *w)
     coord_session_options options = COORD_SESSION_OPTIONS_INIT;
     coord_session *session;
     options.deadline_ms = w->deadline_ms;
-    if (w->client != NULL && coord_session_open(w->client, &options, &session) == COORD_OK)
+    if (w->client != NULL && w->freshness != COORD_STALE &&
+        coord_session_open(w->client, &options, &session) == COORD_OK)
         w->session = session;
 }
 
 coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                      struct problem *why)
 {
-    struct walker k = {.w = w,
-                       .sources = sources,
-                       .why = why,
-                       .tail = &k.queue,
-                       .window = w->requests_max > 0 ? w->requests_max : WALK_REQUESTS_MAX};
+    struct walker k = {.w = w, .sources = sources, .why = why, .tail = &k.queue, .window = WINDOW};
     coord_session *given = w->session;
-    size_t started = 0;
+    bool is_long = false;
+    w->oldest_revision = UINT64_MAX;
     k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
     for (size_t i = 0; i < count; i++) {
         k.has_lists[i] = false;
-        push(&k, TASK_NODE, i, paths_inside(sources[i].path), NULL);
+        push(&k, TASK_NODE, i, paths_inside(sources[i].path), NULL)->is_short = w->skips_values;
     }
     pthread_mutex_init(&k.mutex, NULL);
     pthread_cond_init(&k.has_room, NULL);
@@ -269,14 +306,19 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
             pthread_cond_wait(&k.has_room, &k.mutex);
         } else if (k.error != COORD_OK) {
             task_free(pop(&k));
+        } else if (!is_long && k.pushed > SESSIONLESS_REQUESTS_MAX) {
+            is_long = true;
+            pthread_mutex_unlock(&k.mutex);
+            move_to_session(w);
+            pthread_mutex_lock(&k.mutex);
         } else {
+            bool has_session = w->client == NULL || w->session != given;
             struct task *t = pop(&k);
             size_t done = k.visited > k.answers ? k.visited : k.answers;
             t->answers_at_start = k.answers;
-            k.in_flight++;
+            t->cost = t->is_short && has_session ? 1 : LONG_COST;
+            k.in_flight += t->cost;
             pthread_mutex_unlock(&k.mutex);
-            if (started++ == SESSIONLESS_REQUESTS_MAX)
-                move_to_session(w);
             start(w, t);
             if (w->progress.update != NULL)
                 w->progress.update(w->progress.context, done, sources[0].subtree ? 0 : count);

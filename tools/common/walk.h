@@ -10,7 +10,8 @@
 #include "tools/common/problem.h"
 #include "tools/common/tree.h"
 
-enum { WALK_REQUESTS_MAX = 128 }; /* in flight; others wait */
+/* In flight; others wait. A session takes eight times as many requests with short answers. */
+enum { WALK_REQUESTS_MAX = 128 };
 
 struct walk_node {
     size_t source; /* the index of the source that led to it */
@@ -31,9 +32,11 @@ struct walk {
      * requests are several times cheaper. */
     coord_client *client;
     int64_t deadline_ms; /* of each request */
-    size_t requests_max; /* 0: WALK_REQUESTS_MAX */
+    /* COORD_STALE needs `client` in place of `session`. It and COORD_QUORUM need the next two. */
+    coord_freshness freshness;
     bool skips_values;
-    size_t bytes_max; /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
+    bool skips_islands; /* the readable nodes below unreadable ones */
+    size_t bytes_max;   /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
     /* Runs on a library thread, one call at a time. */
     void (*visit)(void *context, const struct walk_node *node);
     /* Optional. After the visit of a parent, whether its descendants are read. */
@@ -42,6 +45,7 @@ struct walk {
     struct walk_progress progress;
     /* Borrowed; gets the numbers of hidden children (unreadable.h). Only subtrees need it. */
     struct tree *unreadable;
+    uint64_t oldest_revision; /* a result: the lowest that any answer had */
 };
 
 /* Visited paths have no /ls/CELL prefix. */

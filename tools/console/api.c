@@ -158,7 +158,7 @@ static coord_error get_sessions(struct api *api, const struct api_request *q, cJ
         return error;
     cJSON *array = cJSON_AddArrayToObject(out, "sessions");
     for (size_t i = 0; i < page->count; i++)
-        sessions_add_json(array, &page->sessions[i], false);
+        cJSON_AddItemToArray(array, session_json(&page->sessions[i], false));
     json_add_bool(out, "more", page->more);
     coord_session_listing_free(page);
     return COORD_OK;

@@ -21,8 +21,8 @@ class ShellRaces(unittest.TestCase):
     def test_rm_goes_on_when_another_client_deletes_a_subtree(self):
         self.cell.ok("mkdir", "-p", "/tree/a/b")
         done = self.racing("rm", "-r", "/tree", LISTED_PATH="/tree/a",
-                           BEFORE_LIST=f"{cell.COORDCTL} rm -r /tree/a")
-        self.assertEqual(done.returncode, 0, done.stderr)
+                           BEFORE_LIST=f"{cell.COORDCTL} rm -r /tree/a && echo raced")
+        self.assertEqual((done.returncode, done.stdout), (0, "raced\n"), done.stderr)
         self.cell.ok("create", "/tree")
 
     def test_watch_exits_when_opening_fails_after_many_events(self):

@@ -19,18 +19,18 @@ coord_error __wrap_coord_get(coord_session *session, const char *path, int64_t d
     return __real_coord_get(session, path, deadline_ms, ret_content, ret_length, ret_stat);
 }
 
-coord_error __wrap_coord_list(coord_session *session, const char *path, const char *after,
-                              uint32_t limit, int64_t deadline_ms, coord_listing **ret_listing);
-coord_error __real_coord_list(coord_session *session, const char *path, const char *after,
-                              uint32_t limit, int64_t deadline_ms, coord_listing **ret_listing);
+__typeof__(coord_list_with_async) __wrap_coord_list_with_async, __real_coord_list_with_async;
 
-coord_error __wrap_coord_list(coord_session *session, const char *path, const char *after,
-                              uint32_t limit, int64_t deadline_ms, coord_listing **ret_listing)
+coord_error __wrap_coord_list_with_async(coord_session *session, const char *path,
+                                         const char *after, uint32_t limit,
+                                         const coord_read_options *options, int64_t deadline_ms,
+                                         coord_done_callback *done, void *context)
 {
     const char *command = getenv("BEFORE_LIST"), *only = getenv("LISTED_PATH");
     if (command != NULL && only != NULL && strcmp(path, only) == 0 && system(command) != 0)
         abort();
-    return __real_coord_list(session, path, after, limit, deadline_ms, ret_listing);
+    return __real_coord_list_with_async(session, path, after, limit, options, deadline_ms, done,
+                                        context);
 }
 
 coord_error __wrap_call_watch(const void *c, const void *watch, void (*take)(void), void *context);

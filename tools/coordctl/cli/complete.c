@@ -159,13 +159,23 @@ static bool offer_page(const struct line *l, const char *folder, const coord_lis
     return page->more && page->count > 0;
 }
 
+/* Returns a name that sorts just before those that begin with `start`, or NULL. It is `start`
+ * without its last character. The caller frees it. */
+static char *name_before(const char *start)
+{
+    size_t length = strlen(start);
+    while (length > 0 && ((uint8_t)start[--length] & 0xc0) == 0x80) /* within a character */
+        continue;
+    return length > strspn(start, ".") ? memory_copy(start, length) : NULL;
+}
+
 /* Stale reads need no session, so a key press writes nothing to the cell. */
 static void offer_children(const struct line *l, coord_client *client, int64_t end_ms)
 {
     const char *slash = strrchr(l->typed, '/');
     char *folder = memory_copy(l->typed, slash != NULL ? (size_t)(slash + 1 - l->typed) : 0);
     char *parent = paths_resolve(l->scope != NULL ? l->scope->directory : "/", folder);
-    char *after = NULL;
+    char *after = name_before(l->typed + strlen(folder));
     bool more = true;
     coord_listing *page;
     for (int64_t left_ms; more && l->result->count <= COMPLETE_COUNT_MAX &&

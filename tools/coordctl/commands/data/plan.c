@@ -11,10 +11,6 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/commands/data/fetch.h"
 
-/* The children of a parent that exceeds one answer are read one by one. So many are in flight,
- * which takes fewer round trips than to write them. */
-enum { LISTING_REQUESTS_MAX = 4 * WALK_REQUESTS_MAX };
-
 struct planner {
     struct plan *p;
     struct cell *cell;
@@ -93,8 +89,7 @@ static int read_listings(struct planner *k)
     struct tree unreadable = {0};
     struct problem why;
     char *top = walk_address(k->p->nodes.items[0].path);
-    const struct walk w = {.requests_max = LISTING_REQUESTS_MAX,
-                           .bytes_max = SIZE_MAX,
+    const struct walk w = {.bytes_max = SIZE_MAX,
                            .visit = visit,
                            .enters = k->p->deletes ? NULL : has_targets_below,
                            .context = k,

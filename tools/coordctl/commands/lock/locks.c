@@ -75,12 +75,67 @@ static void delay_table(struct table *t, const char *path, const coord_lock_info
     table_add(t, "for %" PRIu64 "ms", lock->delay_left_ms);
 }
 
-static void add_lock(struct table *t, cJSON *array, const char *path, const coord_lock_info *lock)
+/* All pages of a listing. Nothing is printed before the last has come. */
+struct lock_pages {
+    coord_lock_listing **list; /* owned, and each of them */
+    size_t count;
+};
+
+/* Each page goes into `t`, or into `pages` if `t` is NULL. */
+static int read_locks(struct cell *cell, const char *path, struct table *t,
+                      struct lock_pages *pages)
 {
-    claims_table(t, path, lock, true);
-    delay_table(t, path, lock);
-    claims_table(t, path, lock, false);
-    locks_add_json(array, path, lock);
+    char *after = NULL;
+    int code = EXIT_DONE;
+    for (bool more = true; more;) {
+        coord_lock_listing *page;
+        coord_error error = coord_locks(cell->session, path, after, 0, cell->deadline_ms, &page);
+        if (error != COORD_OK) {
+            code = cell_refused(cell, path, error);
+            break;
+        }
+        for (size_t i = 0; t != NULL && i < page->count; i++) {
+            const char *shown = cell_spell(cell, page->locks[i].path);
+            claims_table(t, shown, &page->locks[i], true);
+            delay_table(t, shown, &page->locks[i]);
+            claims_table(t, shown, &page->locks[i], false);
+        }
+        if (page->claims_omitted > 0)
+            text_message("%s: the listing omits %" PRIu64 " of the holders and waiters", path,
+                         page->claims_omitted);
+        more = page->more && page->count > 0;
+        free(after);
+        after = more ? memory_join(page->locks[page->count - 1].path, "", "") : NULL;
+        if (t != NULL) {
+            coord_lock_listing_free(page);
+        } else {
+            pages->list =
+                memory_resize(pages->list, pages->count + 1, sizeof(coord_lock_listing *));
+            pages->list[pages->count++] = page;
+        }
+    }
+    free(after);
+    return code;
+}
+
+static int show_json(struct cell *cell, const char *path)
+{
+    struct lock_pages pages = {0};
+    int code = read_locks(cell, path, NULL, &pages);
+    if (code == EXIT_DONE) {
+        cJSON *head = cJSON_CreateObject();
+        json_add_text(head, "path", path);
+        struct json_list locks = json_list_begin(head, "locks", stdout);
+        for (size_t p = 0; p < pages.count; p++)
+            for (const coord_lock_info *l = pages.list[p]->locks;
+                 l < pages.list[p]->locks + pages.list[p]->count; l++)
+                json_list_add(&locks, lock_json(cell_spell(cell, l->path), l));
+        json_list_end(&locks);
+    }
+    while (pages.count > 0)
+        coord_lock_listing_free(pages.list[--pages.count]);
+    free(pages.list);
+    return code;
 }
 
 static int locks_show(struct cell *cell, const struct arguments *a)
@@ -93,38 +148,13 @@ static int locks_show(struct cell *cell, const struct arguments *a)
     int code = cell_need_reader(cell);
     if (code != EXIT_DONE)
         return code;
+    if (a->format == OUTPUT_JSON)
+        return show_json(cell, path);
     struct table t;
     table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
-    cJSON *array = cJSON_CreateArray();
-    char *after = NULL;
-    for (bool more = true; more && code == EXIT_DONE;) {
-        coord_lock_listing *page;
-        coord_error error = coord_locks(cell->session, path, after, 0, a->deadline_ms, &page);
-        if (error != COORD_OK) {
-            code = cell_refused(cell, path, error);
-            break;
-        }
-        for (size_t i = 0; i < page->count; i++)
-            add_lock(&t, array, cell_spell(cell, page->locks[i].path), &page->locks[i]);
-        if (page->claims_omitted > 0)
-            text_message("%s: the listing omits %" PRIu64 " of the holders and waiters", path,
-                         page->claims_omitted);
-        more = page->more && page->count > 0;
-        free(after);
-        after = more ? memory_join(page->locks[page->count - 1].path, "", "") : NULL;
-        coord_lock_listing_free(page);
-    }
-    free(after);
-    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        json_add_text(object, "path", path);
-        cJSON_AddItemToObject(object, "locks", array);
-        array = NULL;
-        json_finish(object, false, stdout);
-    } else if (code == EXIT_DONE) {
+    code = read_locks(cell, path, &t, NULL);
+    if (code == EXIT_DONE)
         table_print(&t, stdout);
-    }
-    cJSON_Delete(array);
     table_release(&t);
     return code;
 }
@@ -154,7 +184,7 @@ static int locks_check(struct cell *cell, const struct arguments *a)
 /* ---- session ---- */
 
 /* own: it is the session through which we ask. */
-static void add_session(struct table *t, cJSON *array, const coord_session_info *s, bool own)
+static void add_session(struct table *t, const coord_session_info *s, bool own)
 {
     char opened[UNITS_TIME_BYTES];
     units_format_time(s->opened_ms, opened);
@@ -169,7 +199,6 @@ static void add_session(struct table *t, cJSON *array, const coord_session_info 
     table_add(t, "%" PRIu32, s->ephemerals_count);
     table_add(t, "%s", s->principal);
     table_add(t, "%s", s->killed ? "killed" : s->kept ? "kept lock" : own ? "this command" : "");
-    sessions_add_json(array, s, own);
 }
 
 static int locks_sessions(struct cell *cell, const struct arguments *a)
@@ -180,32 +209,41 @@ static int locks_sessions(struct cell *cell, const struct arguments *a)
     int code = cell_need_session_or_none(cell);
     if (code != EXIT_DONE)
         return code;
-    struct table t;
-    table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
-    cJSON *array = cJSON_CreateArray();
+    coord_session_listing **pages = NULL;
+    size_t count = 0;
     uint64_t after = 0, own = coord_session_id(cell->session);
-    for (bool more = true; more && code == EXIT_DONE;) {
+    for (bool more = true; more;) {
         coord_session_listing *page;
         coord_error error = coord_sessions(cell->session, after, 0, a->deadline_ms, &page);
         if (error != COORD_OK) {
             code = cell_refused(cell, "", error);
             break;
         }
-        for (size_t i = 0; i < page->count; i++)
-            add_session(&t, array, &page->sessions[i], page->sessions[i].session == own);
+        pages = memory_resize(pages, count + 1, sizeof(coord_session_listing *));
+        pages[count++] = page;
         more = page->more && page->count > 0;
         after = more ? page->sessions[page->count - 1].session : 0;
-        coord_session_listing_free(page);
     }
-    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        cJSON_AddItemToObject(object, "sessions", array);
-        array = NULL;
-        json_finish(object, false, stdout);
-    } else if (code == EXIT_DONE) {
+    bool is_json = code == EXIT_DONE && a->format == OUTPUT_JSON;
+    struct json_list list =
+        is_json ? json_list_begin(cJSON_CreateObject(), "sessions", stdout) : (struct json_list){0};
+    struct table t;
+    table_begin(&t, titles, sizeof(titles) / sizeof(titles[0]));
+    for (size_t p = 0; p < count; p++) {
+        for (size_t i = 0; i < pages[p]->count; i++) {
+            const coord_session_info *s = &pages[p]->sessions[i];
+            if (is_json)
+                json_list_add(&list, session_json(s, s->session == own));
+            else
+                add_session(&t, s, s->session == own);
+        }
+        coord_session_listing_free(pages[p]);
+    }
+    free(pages);
+    if (is_json)
+        json_list_end(&list);
+    else if (code == EXIT_DONE)
         table_print(&t, stdout);
-    }
-    cJSON_Delete(array);
     table_release(&t);
     return code;
 }

@@ -211,7 +211,8 @@ static void show(struct cell *cell, const struct waits *w, const char *path, boo
         if (!nodes_within(w->locks[i].path, top))
             continue;
         if (as_json)
-            locks_add_json(locks, cell_spell(cell, w->locks[i].path), &w->locks[i]);
+            cJSON_AddItemToArray(locks,
+                                 lock_json(cell_spell(cell, w->locks[i].path), &w->locks[i]));
         else
             print_lock(cell, w, i);
     }

@@ -4,36 +4,22 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/common/memory.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
-#include "tools/common/unreadable.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/options.h"
+#include "tools/coordctl/commands/node/stats.h"
 
 static const struct option_row option_list_all = {
     .name = "recursive", .letter = 'R', .kind = OPTION_SWITCH, .help = "also list all descendants"};
 
-/* What a listing goes into, and the folders that are still to be listed. */
+/* What a listing is printed into. */
 struct listing {
     const struct arguments *a;
     struct table table;
-    cJSON *entries;
-    uint64_t revision; /* of the oldest page: who watches from there misses nothing */
-    char **folders;    /* owned, and each of them; used as a stack */
-    size_t folders_count, folders_capacity;
-    struct tree unreadable;
+    struct json_list entries;
 };
-
-static void push_folder(struct listing *l, char *path)
-{
-    if (l->folders_count == l->folders_capacity) {
-        l->folders_capacity = l->folders_capacity > 0 ? 2 * l->folders_capacity : 16;
-        l->folders = memory_resize(l->folders, l->folders_capacity, sizeof(*l->folders));
-    }
-    l->folders[l->folders_count++] = path;
-}
 
 static void add_details(struct table *t, const char *name, const coord_stat *stat)
 {
@@ -49,137 +35,111 @@ static void add_details(struct table *t, const char *name, const coord_stat *sta
     table_add(t, "%s", name);
 }
 
-static void add_entry(struct listing *l, const char *folder, const coord_entry *entry)
+static void add_entry(struct listing *l, const char *folder, const struct tree *node)
 {
-    const char *slash = strcmp(folder, "/") == 0 ? "" : "/";
-    char *path = memory_join(folder, slash, entry->name);
+    const coord_stat stat = stats_of(node);
+    char *path = tree_path(folder, node->name);
     /* A recursive listing names paths, for names alone would not tell where. */
-    const char *shown = option_is_set(l->a, &option_list_all) ? path : entry->name;
+    const char *shown = option_is_set(l->a, &option_list_all) ? path : node->name;
     if (l->a->format == OUTPUT_JSON) {
         cJSON *object = cJSON_CreateObject();
-        json_add_text(object, "name", entry->name);
+        json_add_text(object, "name", node->name);
         json_add_text(object, "path", path);
-        json_add_stat(object, &entry->stat);
-        cJSON_AddItemToArray(l->entries, object);
+        json_add_stat(object, &stat);
+        json_list_add(&l->entries, object);
     } else if (option_is_set(l->a, &option_long)) {
-        add_details(&l->table, shown, &entry->stat);
+        add_details(&l->table, shown, &stat);
     } else {
         table_add(&l->table, "%s", shown);
     }
-    if (option_is_set(l->a, &option_list_all) && entry->stat.children_count > 0)
-        push_folder(l, path);
-    else
-        free(path);
+    free(path);
 }
 
-static coord_error list_page(struct cell *cell, const struct arguments *a, const char *folder,
-                             const char *after, coord_listing **ret)
+/* A folder's entries come before those of its children, of which the last comes first. */
+static void add_folder(struct listing *l, const char *path, const struct tree *folder)
+{
+    for (size_t i = 0; i < folder->count; i++)
+        add_entry(l, path, &folder->children[i]);
+    for (size_t i = folder->count; i-- > 0;) {
+        if (folder->children[i].count == 0)
+            continue;
+        char *child = tree_path(path, folder->children[i].name);
+        add_folder(l, child, &folder->children[i]);
+        free(child);
+    }
+}
+
+static int read_children(struct cell *cell, const char *path, coord_freshness freshness,
+                         struct stats *s)
 {
     coord_read_options options = COORD_READ_OPTIONS_INIT;
-    options.freshness = option_is_set(a, &option_quorum) ? COORD_QUORUM : COORD_LEASE;
-    if (option_is_set(a, &option_stale))
-        return coord_list_stale(cell->client, folder, after, 0, a->deadline_ms, ret);
-    return coord_list_with(cell->session, folder, after, 0, &options, a->deadline_ms, ret);
-}
-
-static coord_error stat_folder(struct cell *cell, const struct arguments *a, const char *folder,
-                               coord_stat *ret)
-{
-    if (!option_is_set(a, &option_stale))
-        return coord_stat_get(cell->session, folder, a->deadline_ms, ret);
-    void *content = NULL;
-    size_t length;
-    uint64_t revision;
-    coord_error error =
-        coord_get_stale(cell->client, folder, a->deadline_ms, &content, &length, ret, &revision);
-    coord_free(content);
-    return error;
-}
-
-/* A recursive listing promises a whole subtree, so it counts the children that it cannot see. */
-static coord_error list_folder(struct cell *cell, struct listing *l, const char *folder)
-{
-    char *after = NULL;
-    size_t listed = 0;
-    coord_stat before = {0}, now;
-    coord_error error =
-        option_is_set(l->a, &option_list_all) ? stat_folder(cell, l->a, folder, &before) : COORD_OK;
-    for (bool more = error == COORD_OK; more;) {
+    const char *after = NULL;
+    options.freshness = freshness;
+    for (bool more = true; more;) {
         coord_listing *page;
-        error = list_page(cell, l->a, folder, after, &page);
+        coord_error error =
+            freshness == COORD_STALE
+                ? coord_list_stale(cell->client, path, after, 0, cell->deadline_ms, &page)
+                : coord_list_with(cell->session, path, after, 0, &options, cell->deadline_ms,
+                                  &page);
         if (error != COORD_OK)
-            break;
+            return cell_refused(cell, path, error);
         for (size_t i = 0; i < page->count; i++)
-            add_entry(l, folder, &page->entries[i]);
-        if (l->revision == 0 || page->revision < l->revision)
-            l->revision = page->revision;
-        listed += page->count;
+            stats_add(s, page->entries[i].name, &page->entries[i].stat);
+        if (s->revision == 0 || page->revision < s->revision)
+            s->revision = page->revision;
         more = page->more && page->count > 0;
-        free(after);
-        after = more ? memory_join(page->entries[page->count - 1].name, "", "") : NULL;
+        after = more ? s->nodes.children[s->nodes.count - 1].name : NULL;
         coord_listing_free(page);
-    }
-    free(after);
-    if (error != COORD_OK || listed >= before.children_count)
-        return error;
-    error = stat_folder(cell, l->a, folder, &now);
-    if (error == COORD_OK)
-        tree_set_hidden(&l->unreadable, folder, unreadable_count(&before, listed, &now));
-    return error;
-}
-
-static int list_all(struct cell *cell, struct listing *l, const char *path)
-{
-    push_folder(l, memory_join(path, "", ""));
-    while (l->folders_count > 0) {
-        char *folder = l->folders[--l->folders_count];
-        bool is_first = strcmp(folder, path) == 0;
-        coord_error error = list_folder(cell, l, folder);
-        /* A folder below that was deleted meanwhile is simply not there. */
-        bool vanished = error == COORD_ERR_NO_NODE && !is_first;
-        int code = error == COORD_OK || vanished ? EXIT_DONE : cell_refused(cell, folder, error);
-        free(folder);
-        if (code != EXIT_DONE)
-            return code;
     }
     return EXIT_DONE;
 }
 
-static int node_list(struct cell *cell, const struct arguments *a)
+static void print_json(const struct arguments *a, const struct stats *s)
+{
+    struct listing l = {.a = a};
+    cJSON *head = cJSON_CreateObject();
+    json_add_text(head, "path", a->operands[0]);
+    json_add_u64(head, "revision", s->revision);
+    json_add_bool(head, "stale", option_is_set(a, &option_stale));
+    l.entries = json_list_begin(head, "entries", stdout);
+    add_folder(&l, a->operands[0], &s->nodes);
+    json_list_end(&l.entries);
+}
+
+static void print_table(const struct arguments *a, const struct stats *s)
 {
     static const char *const titles[] = {"KIND", "BYTES",    "CHILDREN", "GENERATION",
                                          "LOCK", "MODIFIED", "NAME"};
     enum { TITLES_COUNT = sizeof(titles) / sizeof(titles[0]) };
-
-    const char *path = a->operands[0];
-    int code = option_is_set(a, &option_stale) ? cell_need_client(cell) : cell_need_reader(cell);
-    if (code != EXIT_DONE)
-        return code;
-    struct listing l = {.a = a, .entries = cJSON_CreateArray()};
+    struct listing l = {.a = a};
     table_init(&l.table, option_is_set(a, &option_long) ? TITLES_COUNT : 1);
     l.table.raw = a->format == OUTPUT_RAW;
     for (size_t i = 0; option_is_set(a, &option_long) && i < TITLES_COUNT; i++)
         table_add(&l.table, "%s", titles[i]);
-
-    code = list_all(cell, &l, path);
-    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
-        cJSON *object = cJSON_CreateObject();
-        json_add_text(object, "path", path);
-        json_add_u64(object, "revision", l.revision);
-        json_add_bool(object, "stale", option_is_set(a, &option_stale));
-        cJSON_AddItemToObject(object, "entries", l.entries);
-        l.entries = NULL;
-        json_finish(object, false, stdout);
-    } else if (code == EXIT_DONE) {
-        table_print(&l.table, stdout);
-        say_revision(a, l.revision);
-    }
-    cJSON_Delete(l.entries);
+    add_folder(&l, a->operands[0], &s->nodes);
+    table_print(&l.table, stdout);
     table_release(&l.table);
-    while (l.folders_count > 0)
-        free(l.folders[--l.folders_count]);
-    free(l.folders);
-    return unreadable_finish(&l.unreadable, code);
+    say_revision(a, s->revision);
+}
+
+static int node_list(struct cell *cell, const struct arguments *a)
+{
+    coord_freshness freshness = option_is_set(a, &option_stale)    ? COORD_STALE
+                                : option_is_set(a, &option_quorum) ? COORD_QUORUM
+                                                                   : COORD_LEASE;
+    struct stats s = {0};
+    int code = freshness == COORD_STALE ? cell_need_client(cell) : cell_need_reader(cell);
+    if (code == EXIT_DONE)
+        code = option_is_set(a, &option_list_all)
+                   ? stats_fetch(cell, a->operands[0], freshness, &s)
+                   : read_children(cell, a->operands[0], freshness, &s);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON)
+        print_json(a, &s);
+    else if (code == EXIT_DONE)
+        print_table(a, &s);
+    tree_release(&s.nodes);
+    return unreadable_finish(&s.unreadable, code);
 }
 
 static const struct command rows[] = {

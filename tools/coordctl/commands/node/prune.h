@@ -2,10 +2,10 @@
 #ifndef COORDCTL_COMMANDS_NODE_PRUNE_H
 #define COORDCTL_COMMANDS_NODE_PRUNE_H
 
-#include <coord/coord.h>
+#include "tools/coordctl/cli/command.h"
 
 /* Deletes descendants in transactions, and stops silently at the first error: single deletes find
  * its node. Returns how many nodes it has deleted. */
-size_t prune_tree(coord_session *session, const char *path, int64_t deadline_ms);
+size_t prune_tree(struct cell *cell, const char *path);
 
 #endif

@@ -5,73 +5,10 @@
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
-#include "tools/common/unreadable.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/options.h"
-
-enum { LEVELS_MAX = 64 }; /* of a path, and so of our recursion */
-
-struct page {
-    coord_listing *listing; /* owned */
-};
-
-/* All pages of one folder. */
-struct folder {
-    struct page *pages; /* owned */
-    size_t count;
-};
-
-static void folder_release(struct folder *f)
-{
-    for (size_t i = 0; i < f->count; i++)
-        coord_listing_free(f->pages[i].listing);
-    free(f->pages);
-    *f = (struct folder){0};
-}
-
-static coord_error folder_read(struct cell *cell, const char *path, struct folder *f)
-{
-    const char *after = NULL; /* in the page before */
-    for (bool more = true; more;) {
-        coord_listing *page;
-        coord_error error = coord_list(cell->session, path, after, 0, cell->deadline_ms, &page);
-        if (error != COORD_OK) {
-            folder_release(f);
-            return error;
-        }
-        if (page->count == 0 && f->count > 0) { /* what came last is the last */
-            coord_listing_free(page);
-            break;
-        }
-        f->pages = memory_resize(f->pages, f->count + 1, sizeof(*f->pages));
-        f->pages[f->count++].listing = page;
-        more = page->more && page->count > 0;
-        after = more ? page->entries[page->count - 1].name : NULL;
-    }
-    return COORD_OK;
-}
-
-struct drawing {
-    struct cell *cell;
-    const struct arguments *a;
-    struct tree *unreadable;
-};
-
-static coord_error count_hidden(const struct drawing *d, const char *path, const coord_stat *before,
-                                const struct folder *f)
-{
-    size_t listed = 0;
-    for (size_t p = 0; p < f->count; p++)
-        listed += f->pages[p].listing->count;
-    if (listed >= before->children_count)
-        return COORD_OK;
-    coord_stat after;
-    coord_error error = coord_stat_get(d->cell->session, path, d->a->deadline_ms, &after);
-    if (error == COORD_OK)
-        tree_set_hidden(d->unreadable, path, unreadable_count(before, listed, &after));
-    return error == COORD_ERR_NO_NODE ? COORD_OK : error;
-}
+#include "tools/coordctl/commands/node/stats.h"
 
 static void print_details(const coord_stat *stat)
 {
@@ -81,89 +18,62 @@ static void print_details(const coord_stat *stat)
            stat->lock_exclusive || stat->lock_shared ? lock_word(stat) : "");
 }
 
-static int draw_below(const struct drawing *d, const char *path, const coord_stat *stat,
-                      const char *indent, uint32_t level, cJSON *children);
-
-static int draw_entry(const struct drawing *d, const char *path, const char *indent, bool is_last,
-                      uint32_t level, const coord_entry *entry, cJSON *siblings)
+static void print_name(const struct arguments *a, const char *name, const struct tree *node)
 {
-    char *whole = memory_join(path, strcmp(path, "/") == 0 ? "" : "/", entry->name);
-    char *below = memory_join(indent, is_last ? "    " : "│   ", "");
-    cJSON *children = NULL;
-    if (siblings != NULL) {
-        cJSON *object = cJSON_CreateObject();
-        children = cJSON_CreateArray();
-        json_add_text(object, "name", entry->name);
-        json_add_text(object, "path", whole);
-        json_add_stat(object, &entry->stat);
-        cJSON_AddItemToObject(object, "children", children);
-        cJSON_AddItemToArray(siblings, object);
-    } else {
-        printf("%s%s", indent, is_last ? "└── " : "├── ");
-        text_write(stdout, entry->name, strlen(entry->name));
-        if (option_is_set(d->a, &option_long))
-            print_details(&entry->stat);
-        putchar('\n');
-    }
-    int code = EXIT_DONE;
-    if (entry->stat.children_count > 0 && level < LEVELS_MAX)
-        code = draw_below(d, whole, &entry->stat, below, level + 1, children);
-    free(below);
-    free(whole);
-    return code;
+    const coord_stat stat = stats_of(node);
+    text_write(stdout, name, strlen(name));
+    if (option_is_set(a, &option_long))
+        print_details(&stat);
+    putchar('\n');
 }
 
-/* What was deleted since its parent was listed is empty. */
-static int draw_below(const struct drawing *d, const char *path, const coord_stat *stat,
-                      const char *indent, uint32_t level, cJSON *children)
+/* The depth of a path bounds this recursion and the next. */
+static void draw_children(const struct arguments *a, const struct tree *node, const char *indent)
 {
-    struct folder f = {0};
-    coord_error error = folder_read(d->cell, path, &f);
-    if (error == COORD_ERR_NO_NODE && level > 0)
-        return EXIT_DONE;
-    if (error == COORD_OK)
-        error = count_hidden(d, path, stat, &f);
-    int code = error == COORD_OK ? EXIT_DONE : cell_refused(d->cell, path, error);
-    for (size_t p = 0; p < f.count && code == EXIT_DONE; p++) {
-        const coord_listing *page = f.pages[p].listing;
-        for (size_t i = 0; i < page->count && code == EXIT_DONE; i++) {
-            bool is_last = p + 1 == f.count && i + 1 == page->count;
-            code = draw_entry(d, path, indent, is_last, level, &page->entries[i], children);
-        }
+    for (size_t i = 0; i < node->count; i++) {
+        bool is_last = i + 1 == node->count;
+        char *below = memory_join(indent, is_last ? "    " : "│   ", "");
+        printf("%s%s", indent, is_last ? "└── " : "├── ");
+        print_name(a, node->children[i].name, &node->children[i]);
+        draw_children(a, &node->children[i], below);
+        free(below);
     }
-    folder_release(&f);
-    return code;
+}
+
+/* `siblings` is NULL at the top. */
+static void print_json(const char *path, const struct tree *node, struct json_list *siblings)
+{
+    const coord_stat stat = stats_of(node);
+    cJSON *head = cJSON_CreateObject();
+    if (siblings != NULL)
+        json_add_text(head, "name", node->name);
+    json_add_text(head, "path", path);
+    json_add_stat(head, &stat);
+    struct json_list children = siblings != NULL ? json_list_nest(siblings, head, "children")
+                                                 : json_list_begin(head, "children", stdout);
+    for (size_t i = 0; i < node->count; i++) {
+        char *child = tree_path(path, node->children[i].name);
+        print_json(child, &node->children[i], &children);
+        free(child);
+    }
+    json_list_end(&children);
 }
 
 static int node_tree(struct cell *cell, const struct arguments *a)
 {
     const char *path = a->operands_count > 0 ? a->operands[0] : "/";
+    struct stats s = {0};
     int code = cell_need_reader(cell);
-    if (code != EXIT_DONE)
-        return code;
-    struct tree unreadable = {0};
-    const struct drawing d = {.cell = cell, .a = a, .unreadable = &unreadable};
-    coord_stat stat;
-    coord_error error = coord_stat_get(cell->session, path, a->deadline_ms, &stat);
-    if (error != COORD_OK)
-        return cell_refused(cell, path, error);
-    if (a->format != OUTPUT_JSON) {
-        text_write(stdout, path, strlen(path));
-        if (option_is_set(a, &option_long))
-            print_details(&stat);
-        putchar('\n');
-        return unreadable_finish(&unreadable, draw_below(&d, path, &stat, "", 0, NULL));
-    }
-    cJSON *object = cJSON_CreateObject(), *children = cJSON_CreateArray();
-    json_add_text(object, "path", path);
-    json_add_stat(object, &stat);
-    cJSON_AddItemToObject(object, "children", children);
-    code = draw_below(&d, path, &stat, "", 0, children);
     if (code == EXIT_DONE)
-        json_finish(object, false, stdout);
-    else
-        cJSON_Delete(object);
-    return unreadable_finish(&unreadable, code);
+        code = stats_fetch(cell, path, COORD_LEASE, &s);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
+        print_json(path, &s.nodes, NULL);
+    } else if (code == EXIT_DONE) {
+        print_name(a, path, &s.nodes);
+        draw_children(a, &s.nodes, "");
+    }
+    tree_release(&s.nodes);
+    return unreadable_finish(&s.unreadable, code);
 }
 
 static const struct command rows[] = {

@@ -273,7 +273,7 @@ static void push(struct removal *r, char *path)
 /* Or deletes some of them at once, and sets *pruned. */
 static coord_error push_children(struct removal *r, const char *path, bool *pruned)
 {
-    size_t pruned_count = prune_tree(r->cell->session, path, r->a->deadline_ms);
+    size_t pruned_count = prune_tree(r->cell, path);
     r->deleted_count += pruned_count;
     *pruned = pruned_count > 0;
     if (*pruned)
