@@ -63,7 +63,7 @@ char *disk_drain(int fd, size_t bytes_max, size_t *ret_length)
     bool is_too_large = disk_exceeds(fd, bytes_max);
     while (!is_too_large && got >= 0 && length <= bytes_max) {
         if (length == capacity) {
-            capacity = 2 * capacity + FIRST_BYTES;
+            capacity = (capacity < bytes_max / 2 ? 2 * capacity : bytes_max) + FIRST_BYTES;
             data = memory_resize(data, capacity, 1);
         }
         got = stream_read(fd, data + length, capacity - length);
@@ -98,6 +98,16 @@ bool disk_is_current(struct place at, const struct rights *rights, const char *d
            (!rights->has_mode || (s.st_mode & ALLPERMS) == rights->mode) &&
            (!rights->has_user || s.st_uid == rights->user) &&
            (!rights->has_group || s.st_gid == rights->group) && disk_equals(at, data, length);
+}
+
+struct disk_stamp disk_stamp_of(struct place at)
+{
+    struct stat s;
+    if (fstatat(at.directory, at.name, &s, AT_SYMLINK_NOFOLLOW) != 0)
+        return (struct disk_stamp){0};
+    return (struct disk_stamp){s.st_dev, s.st_ino, (uint64_t)s.st_size,
+                               (uint64_t)s.st_ctim.tv_sec * 1000000000 +
+                                   (uint64_t)s.st_ctim.tv_nsec};
 }
 
 bool disk_is_mount_point(struct place at)
@@ -147,8 +157,8 @@ static bool copy_permissions(struct place model, const struct rights *r, int to)
     return ok && fchmod(to, r->has_mode ? r->mode : s.st_mode & kept) == 0;
 }
 
-bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
-                 size_t length)
+static bool create(struct place at, struct place model, const struct rights *rights,
+                   const char *data, size_t length, bool syncs)
 {
     bool has_model = disk_type(model) == S_IFREG;
     const struct rights r = rights != NULL ? *rights : (struct rights){0};
@@ -161,9 +171,21 @@ bool disk_create(struct place at, struct place model, const struct rights *right
         fd >= 0 &&
         (copies_last || (has_model ? copy_permissions(model, &r, fd) : rights_give(&r, fd))) &&
         stream_write(fd, data, length) && (!copies_last || copy_permissions(model, &r, fd)) &&
-        fsync(fd) == 0;
+        (!syncs || fsync(fd) == 0);
     disk_close(fd);
     return ok;
+}
+
+bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
+                 size_t length)
+{
+    return create(at, model, rights, data, length, true);
+}
+
+bool disk_create_scratch(struct place at, struct place model, const struct rights *rights,
+                         const char *data, size_t length)
+{
+    return create(at, model, rights, data, length, false);
 }
 
 bool disk_create_directory(struct place at, const struct rights *rights)

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "tools/common/rights.h"
 
@@ -28,6 +29,13 @@ char *disk_drain(int fd, size_t bytes_max, size_t *ret_length);
 bool disk_equals(struct place at, const char *data, size_t length);
 /* Whether it is a file with this content, and with the mode and owner that `rights` gives. */
 bool disk_is_current(struct place at, const struct rights *rights, const char *data, size_t length);
+/* Tells one version of a file from the others. Any change of its content, mode or owner moves the
+ * time. A zeroed struct matches no file. */
+struct disk_stamp {
+    uint64_t device, inode, size, changed_ns;
+};
+/* Zeroed if the name is missing. */
+struct disk_stamp disk_stamp_of(struct place at);
 /* Of a directory; SIZE_MAX if it cannot be read. */
 size_t disk_count_names(struct place at);
 bool disk_is_mount_point(struct place at);
@@ -36,6 +44,9 @@ bool disk_is_mount_point(struct place at);
  * NULL. */
 bool disk_create(struct place at, struct place model, const struct rights *rights, const char *data,
                  size_t length);
+/* The same without the sync, for a file that will be thrown away. */
+bool disk_create_scratch(struct place at, struct place model, const struct rights *rights,
+                         const char *data, size_t length);
 bool disk_create_directory(struct place at, const struct rights *rights);
 /* Removes a file or a whole directory, as far as possible. */
 void disk_remove_all(struct place at);

@@ -22,6 +22,7 @@ struct tree {
     bool exists; /* false: a placeholder */
     bool ephemeral;
     bool transient; /* walk_is_only_a_lock */
+    bool is_marked; /* for the tree's owner */
     enum tree_lock lock;
     char *value; /* owned, with a NUL after it; NULL if it is unknown */
     size_t length;

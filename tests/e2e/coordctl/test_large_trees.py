@@ -88,6 +88,39 @@ class Memory(unittest.TestCase):
         for words in ("ls", "-R"), ("tree",):
             self.assertLess(self.peak_bytes(own, *words, "--json", "/t"), 1000 * count, words)
 
+    def test_an_endless_or_absurd_import_is_refused_under_a_cap(self):
+        own = self.enterContext(cell.Cell(1, options=cell.STEADY))
+        numbers = "{ printf '%s'; yes 1, | tr -d '\\n' | head -c 40000000; echo '1%s'; }"
+        for source, cap_mib, words in (("yes", 1500, "the limit is 629145600 bytes"),
+                                       (numbers % ("[", "]"), 1000, "expected an object"),
+                                       (numbers % ("[[", "]]"), 1200, "limit of 8 MiB"),
+                                       (numbers % ('{"path":[', "]}"), 1200, "limit of 8 MiB")):
+            for command in "import -", "diff -r /t -":
+                done = cell.run(["sh", "-c", f'{source} | prlimit --data={cap_mib << 20} "$0" {command}', cell.COORDCTL], env=own.environment())
+                self.assertIn(done.returncode, (1, 2), (source, done.stderr))
+                self.assertIn(words, done.stderr)
+
+
+class Files(unittest.TestCase):
+    def test_a_change_reads_only_the_files_that_somebody_has_touched(self):
+        own = self.enterContext(cell.Cell(1, options=cell.STEADY))
+        folder = pathlib.Path(own.top, "folder")
+        fill(own, (f"/t/{number % 10}/{number}" for number in range(1000)))
+        with own.begin("watch", "--render", str(folder), "-r", "/t") as watch:
+            def reads():
+                return int(re.search(r"syscr: (\d+)", pathlib.Path(f"/proc/{watch.process.pid}/io").read_text())[1])
+            watch.line(0)
+            before = reads()
+            own.ok("put", "/t/0/0", "w")
+            watch.line(1)
+            self.assertLess(reads() - before, 500)
+            (folder / "1/1").write_text("x")
+            (folder / "2/2").unlink()
+            own.ok("rm", "/t/3/3")
+            watch.line(2)
+        self.assertEqual([(folder / name).read_text() for name in ("0/0", "1/1", "2/2")], ["w", "v", "v"])
+        self.assertEqual(len(list(folder.glob("[0-9]/*"))), 999)
+
 
 if __name__ == "__main__":
     cell.main()

@@ -36,9 +36,18 @@ bool input_is_cut(const char *data, size_t length)
 
 char *input_read(const char *name, size_t bytes_max, size_t *ret_length)
 {
-    char *data = disk_drain(stream_open_input(name), bytes_max, ret_length);
+    return input_read_large(name, bytes_max, bytes_max, ret_length);
+}
+
+char *input_read_large(const char *name, size_t file_bytes_max, size_t stream_bytes_max,
+                       size_t *ret_length)
+{
+    int fd = stream_open_input(name);
+    size_t bytes_max = disk_exceeds(fd, 0) ? file_bytes_max : stream_bytes_max;
+    char *data = disk_drain(fd, bytes_max, ret_length);
     if (data == NULL && errno == EFBIG)
-        text_message("%s: is too large; the limit is %zu bytes", input_name(name), bytes_max);
+        text_message("%s: is too large; the limit is %zu bytes%s", input_name(name), bytes_max,
+                     bytes_max < file_bytes_max ? ", and higher for a regular file" : "");
     else if (data == NULL)
         text_message("%s: %s", input_name(name), strerror(errno));
     if (data != NULL && input_is_standard(name) && input_is_cut(data, *ret_length)) {

@@ -45,9 +45,10 @@ static bool is_writable_name(const char *path, const char *name)
 /* ---- the manifest ---- */
 
 bool folder_open(struct folder *f, int directory, const char *source, const struct rights *rights,
-                 struct problem *why)
+                 struct tree *known, struct problem *why)
 {
-    *f = (struct folder){.directory = directory, .source = source, .rights = rights};
+    *f =
+        (struct folder){.directory = directory, .source = source, .rights = rights, .known = known};
     size_t length;
     char *text = disk_read((struct place){directory, MANIFEST}, MANIFEST_BYTES_MAX, &length);
     if (text == NULL)
@@ -137,21 +138,45 @@ static bool has_all_names(const struct tree *t, const struct tree *of)
     return true;
 }
 
-static bool plan_file(struct folder *f, const struct tree *node, struct place at,
-                      const char *parent)
+static void remember(struct tree *known, const char *path, struct disk_stamp stamp,
+                     const struct tree *node)
 {
-    char *path = tree_path(parent, at.name);
-    tree_set(&f->wanted, path, node->value, node->length);
-    free(path);
-    return !disk_is_current(at, f->rights, node->value, node->length);
+    char *both = memory_resize(NULL, sizeof(stamp) + node->length, 1);
+    memcpy(both, &stamp, sizeof(stamp));
+    memcpy(both + sizeof(stamp), node->value, node->length);
+    tree_set(known, path, both, sizeof(stamp) + node->length);
+    free(both);
 }
 
-static bool plan(struct folder *f, const struct tree *node, int directory, const char *path)
+static bool is_known(const struct tree *known, struct disk_stamp stamp, const struct tree *node)
+{
+    return known != NULL && known->length == sizeof(stamp) + node->length && stamp.inode != 0 &&
+           memcmp(known->value, &stamp, sizeof(stamp)) == 0 &&
+           memcmp(known->value + sizeof(stamp), node->value, node->length) == 0;
+}
+
+/* `before` is f->known as it was before this plan. */
+static bool plan_file(struct folder *f, const struct tree *before, const struct tree *node,
+                      struct place at, const char *parent)
+{
+    char *path = tree_path(parent, at.name);
+    const struct disk_stamp stamp = disk_stamp_of(at);
+    bool is_current = is_known(tree_find(before, path), stamp, node) ||
+                      disk_is_current(at, f->rights, node->value, node->length);
+    tree_set(&f->wanted, path, node->value, node->length)->is_marked = is_current;
+    if (is_current)
+        remember(f->known, path, stamp, node);
+    free(path);
+    return !is_current;
+}
+
+static bool plan(struct folder *f, const struct tree *before, const struct tree *node,
+                 int directory, const char *path)
 {
     bool differs = directory < 0;
     tree_set(&f->wanted, path, NULL, 0);
     if (node->length > 0)
-        differs |= plan_file(f, node, (struct place){directory, OWN_VALUE}, path);
+        differs |= plan_file(f, before, node, (struct place){directory, OWN_VALUE}, path);
     for (size_t i = 0; i < node->count; i++) {
         const struct tree *child = &node->children[i];
         const struct place at = {directory, child->name};
@@ -160,19 +185,50 @@ static bool plan(struct folder *f, const struct tree *node, int directory, const
         } else if (child->count > 0 || (child->length == 0 && disk_type(at) == S_IFDIR)) {
             char *child_path = tree_path(path, child->name);
             int below = disk_enter(at);
-            differs |= plan(f, child, below, child_path);
+            differs |= plan(f, before, child, below, child_path);
             disk_close(below);
             free(child_path);
         } else {
-            differs |= plan_file(f, child, at, path);
+            differs |= plan_file(f, before, child, at, path);
         }
     }
+    struct tree *wanted = tree_set(&f->wanted, path, NULL, 0);
+    const struct tree *listed = path[0] == '\0' ? &f->listed : tree_find(&f->listed, path);
+    differs |= listed != NULL && !has_all_names(wanted, listed);
+    wanted->is_marked = !differs;
     return differs;
 }
 
 bool folder_plan(struct folder *f, const struct tree *subtree)
 {
-    return plan(f, subtree, f->directory, "") || !has_all_names(&f->wanted, &f->listed);
+    struct tree before = *f->known;
+    *f->known = (struct tree){0};
+    tree_release(&f->wanted);
+    f->skipped_count = 0;
+    bool differs = plan(f, &before, subtree, f->directory, "");
+    tree_release(&before);
+    return differs;
+}
+
+/* Remembers the files that have just been installed. */
+static void remember_new(const struct folder *f, const struct tree *wanted, int directory,
+                         const char *path)
+{
+    for (size_t i = 0; i < wanted->count; i++) {
+        const struct tree *w = &wanted->children[i];
+        const struct place at = {directory, w->name};
+        if (w->is_marked)
+            continue;
+        char *child = tree_path(path, w->name);
+        if (w->value != NULL) {
+            remember(f->known, child, disk_stamp_of(at), w);
+        } else {
+            int below = disk_enter(at);
+            remember_new(f, w, below, child);
+            disk_close(below);
+        }
+        free(child);
+    }
 }
 
 /* ---- committing ---- */
@@ -224,7 +280,8 @@ static bool commit(const struct tree *wanted, const struct tree *listed, int dir
     int stage = disk_enter((struct place){directory, FOLDER_STAGE});
     for (size_t i = 0; ok && i < wanted->count; i++) {
         const struct place at = {directory, wanted->children[i].name};
-        ok = commit_one(&wanted->children[i], tree_find(listed, at.name), at, stage, why);
+        ok = wanted->children[i].is_marked ||
+             commit_one(&wanted->children[i], tree_find(listed, at.name), at, stage, why);
     }
     disk_close(stage);
     for (size_t i = 0; ok && i < listed->count; i++) {
@@ -243,6 +300,7 @@ bool folder_commit(struct folder *f, bool differs, uint64_t revision, struct pro
         return false;
     if (differs && !commit(&f->wanted, &f->listed, f->directory, why))
         return false;
+    remember_new(f, &f->wanted, f->directory, "");
     bool same_history = f->listed_revision != 0 && f->listed_revision <= revision;
     return (!adds && !deletes && same_history) || write_manifest(f, &nothing, revision, why);
 }

@@ -32,33 +32,35 @@ static bool open_stage(int directory, const char *path, int *stage, struct probl
 }
 
 static bool write_children(const struct folder *f, const struct tree *wanted, int directory,
-                           const char *path, int into, struct problem *why);
+                           const char *path, int into, bool lasts, struct problem *why);
 
-/* Writes a file or a whole directory into `into`. A file takes after the one that it replaces. */
+/* Writes a file or a whole directory into `into`. A file takes after the one that it replaces.
+ * Only what `lasts` is synced. */
 static bool write_new(const struct folder *f, const struct tree *wanted, struct entry old, int into,
-                      struct problem *why)
+                      bool lasts, struct problem *why)
 {
     const struct place draft = {into, wanted->name};
     if (wanted->value != NULL)
-        return disk_create(draft, old.at, f->rights, wanted->value, wanted->length) ||
+        return (lasts ? disk_create : disk_create_scratch)(draft, old.at, f->rights, wanted->value,
+                                                           wanted->length) ||
                problem_errno(why, errno == EPERM ? "set the owner and mode of" : "write", old.path);
     if (!disk_create_directory(draft, f->rights))
         return problem_errno(why, "create", old.path);
     int below = disk_enter(old.at), staged = disk_enter(draft);
-    bool ok = write_children(f, wanted, below, old.path, staged, why) &&
-              (durable_sync(staged) || problem_errno(why, "sync", old.path));
+    bool ok = write_children(f, wanted, below, old.path, staged, lasts, why) &&
+              (!lasts || durable_sync(staged) || problem_errno(why, "sync", old.path));
     disk_close(below);
     disk_close(staged);
     return ok;
 }
 
 static bool write_children(const struct folder *f, const struct tree *wanted, int directory,
-                           const char *path, int into, struct problem *why)
+                           const char *path, int into, bool lasts, struct problem *why)
 {
     bool ok = true;
     for (size_t i = 0; ok && i < wanted->count; i++) {
         struct entry e = entry_of(directory, path, &wanted->children[i]);
-        ok = write_new(f, &wanted->children[i], e, into, why);
+        ok = write_new(f, &wanted->children[i], e, into, lasts, why);
         free(e.path);
     }
     return ok;
@@ -68,7 +70,7 @@ bool folder_draft(const struct folder *f, struct problem *why)
 {
     int stage = -1;
     bool ok = open_stage(f->directory, "", &stage, why) &&
-              write_children(f, &f->wanted, f->directory, "", stage, why);
+              write_children(f, &f->wanted, f->directory, "", stage, false, why);
     disk_close(stage);
     return ok;
 }
@@ -108,15 +110,17 @@ static bool stage_changes(const struct folder *f, const struct tree *wanted,
     bool ok = directory >= 0 || problem_errno(why, "open", path);
     for (size_t i = 0; ok && i < wanted->count; i++) {
         const struct tree *w = &wanted->children[i], *same = tree_find(listed, w->name);
+        if (w->is_marked)
+            continue;
         struct entry e = entry_of(directory, path, w);
         same = same != NULL ? same : &nothing;
         if (w->value == NULL && disk_type(e.at) == S_IFDIR) {
             int below = disk_enter(e.at);
             ok = stage_changes(f, w, same, below, e.path, why);
             disk_close(below);
-        } else if (w->value == NULL || !disk_is_current(e.at, f->rights, w->value, w->length)) {
+        } else {
             ok = open_stage(directory, path, &stage, why) && can_delete(same, e, true, why) &&
-                 write_new(f, w, e, stage, why);
+                 write_new(f, w, e, stage, true, why);
         }
         free(e.path);
     }
@@ -135,19 +139,36 @@ bool folder_stage(const struct folder *f, struct problem *why)
     return stage_changes(f, &f->wanted, &f->listed, f->directory, "", why);
 }
 
-static void sweep(const struct tree *names, int directory)
+/* Visits the names of `wanted` and of `listed`, except those that need no change, unless `all`. A
+ * file that is right is no directory, so it is never visited. */
+static void sweep(const struct tree *wanted, const struct tree *listed, int directory, bool all);
+
+static void sweep_below(const struct tree *wanted, const struct tree *listed, struct place at,
+                        bool all)
+{
+    if (wanted->is_marked && (!all || wanted->value != NULL))
+        return;
+    int below = disk_enter(at);
+    if (below >= 0)
+        sweep(wanted, listed != NULL ? listed : &nothing, below, all);
+    disk_close(below);
+}
+
+static void sweep(const struct tree *wanted, const struct tree *listed, int directory, bool all)
 {
     disk_remove_all((struct place){directory, FOLDER_STAGE});
-    for (size_t i = 0; i < names->count; i++) {
-        int below = disk_enter((struct place){directory, names->children[i].name});
-        if (below >= 0)
-            sweep(&names->children[i], below);
-        disk_close(below);
+    for (size_t i = 0; i < wanted->count; i++) {
+        const struct place at = {directory, wanted->children[i].name};
+        sweep_below(&wanted->children[i], tree_find(listed, at.name), at, all);
+    }
+    for (size_t i = 0; i < listed->count; i++) {
+        const struct place at = {directory, listed->children[i].name};
+        if (tree_find(wanted, at.name) == NULL)
+            sweep_below(&nothing, &listed->children[i], at, all);
     }
 }
 
-void folder_sweep(const struct folder *f)
+void folder_sweep(const struct folder *f, bool all)
 {
-    sweep(&f->wanted, f->directory);
-    sweep(&f->listed, f->directory);
+    sweep(&f->wanted, &f->listed, f->directory, all);
 }

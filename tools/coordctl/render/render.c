@@ -239,6 +239,7 @@ static int render_sources(struct render *r, const struct source *sources, size_t
         text_message("%s: %s", r->options->target, why.text);
     }
     outlet_release(&r->target.outlet);
+    tree_release(&r->target.known_files);
     mirror_release(&r->mirror);
     return code;
 }

@@ -183,13 +183,14 @@ static bool install_file(struct target *t, const struct site *s, const struct tr
     return false;
 }
 
-static bool check_folder(struct target *t, const struct site *s, const struct folder *f,
+static bool check_folder(struct target *t, const struct site *s, struct folder *f,
                          const struct tree *node, uint64_t revision, struct problem *why)
 {
     if (t->options->check == NULL)
         return true;
     bool ok = folder_draft(f, why) && run(t, s, node, revision, why);
-    folder_sweep(f);
+    folder_sweep(f, false);
+    (void)folder_plan(f, node);
     return ok;
 }
 
@@ -197,14 +198,15 @@ static bool install_folder(struct target *t, const struct site *s, const struct 
                            uint64_t revision, bool *changed, struct problem *why)
 {
     struct folder f;
-    bool ok = folder_open(&f, s->directory, t->source, &t->rights, why);
+    bool is_first = t->known_files.count == 0;
+    bool ok = folder_open(&f, s->directory, t->source, &t->rights, &t->known_files, why);
     *changed = ok && folder_plan(&f, node);
     if (f.skipped_count > t->skipped_count)
         text_message("%s: names that start with " FOLDER_RESERVED
                      " are reserved; skipped %zu, with any that are too long for a file",
                      t->source, f.skipped_count);
     t->skipped_count = f.skipped_count;
-    folder_sweep(&f);
+    folder_sweep(&f, is_first);
     if (*changed)
         ok = check_folder(t, s, &f, node, revision, why) && folder_stage(&f, why) &&
              create_marker(t, s, why);
@@ -213,7 +215,7 @@ static bool install_folder(struct target *t, const struct site *s, const struct 
         t->may_be_mixed = !ok;
     }
     if (*changed)
-        folder_sweep(&f);
+        folder_sweep(&f, false);
     folder_release(&f);
     return ok;
 }
@@ -257,7 +259,8 @@ bool target_prepare(struct target *t, struct tree *nodes, struct problem *why)
     bool ok = site_open(&s, t, why);
     if (ok)
         (void)try_lock(&s);
-    ok = ok && (!t->options->recursive || folder_open(&f, s.directory, t->source, &t->rights, why));
+    ok = ok && (!t->options->recursive ||
+                folder_open(&f, s.directory, t->source, &t->rights, &t->known_files, why));
     folder_recall(&f, nodes);
     t->revision = f.listed_revision;
     t->may_be_mixed = t->options->recursive;

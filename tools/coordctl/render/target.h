@@ -25,7 +25,8 @@ struct target {
     struct rights rights;                 /* of all files, and of new directories */
     struct event_strays stray_checks, stray_reloads;
     bool is_stream, owes_reload; /* the second only of a stream */
-    struct outlet outlet;        /* the caller releases it */
+    struct outlet outlet;        /* the caller releases it and the next */
+    struct tree known_files;     /* see folder.h */
 };
 
 /* Checks the place, creates a missing folder and removes a leftover draft. Adds the nodes that a

@@ -222,7 +222,8 @@ static int data_diff(struct cell *cell, const struct arguments *a)
     if (paths_inside(a->operands[1]) != a->operands[1] && access(a->operands[1], F_OK) != 0)
         return diff_cells(cell, a);
     struct item file = {0};
-    file.value = input_read(a->operands[1], JSONL_FILE_BYTES_MAX, &file.length);
+    file.value = input_read_large(a->operands[1], JSONL_FILE_BYTES_MAX, JSONL_STREAM_BYTES_MAX,
+                                  &file.length);
     if (file.value == NULL) {
         if (a->operands[1][0] == '/')
             text_message("FILE is a local file; for two subtrees: "

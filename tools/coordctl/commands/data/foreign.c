@@ -4,6 +4,7 @@
 #include <cjson/cJSON.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "libcoord/base/base64.h"
 #include "libcoord/base/utf8.h"
@@ -17,7 +18,8 @@ struct reader {
     struct nodes *nodes;
     struct foreign_notes *notes;
     struct problem *why;
-    bool is_etcd, has_value; /* of the current document */
+    bool is_etcd, has_value;     /* of the current document */
+    const char *text, *at, *end; /* all documents; what comes next */
 };
 
 /* Case is ignored, so the answer of Consul's HTTP API, with "Key" and "Value", is read too. */
@@ -103,47 +105,133 @@ static bool is_etcd_answer(const cJSON *document)
     return field(document, "header") != NULL || field(document, "kvs") != NULL;
 }
 
-static bool take_document(struct reader *r, const cJSON *document)
-{
-    bool is_etcd = is_etcd_answer(document);
-    const cJSON *entries = is_etcd ? field(document, "kvs") : document;
-    if (cJSON_IsTrue(field(document, "more")))
-        return problem_set(r->why, "has only some of the keys; run etcdctl without --limit");
-    if (entries == NULL)
-        return !is_nonzero(field(document, "count")) ||
-               problem_set(r->why, "has only a count; run etcdctl without --count-only");
-    if (!cJSON_IsArray(entries))
-        return problem_set(r->why, "expected an array of keys, as etcdctl and consul write it");
-    r->is_etcd = r->has_value = false;
-    for (const cJSON *entry = entries->child; entry != NULL; entry = entry->next)
-        if (!take_entry(r, entry, is_etcd))
-            return false;
-    r->notes->lacks_values |= r->is_etcd && !r->has_value;
-    return true;
-}
+/* ---- documents ---- */
 
-static bool refuse_syntax(const char *text, const char *at, struct problem *why)
+/* cJSON holds a whole value in memory, so it gets one entry of a document at a time. */
+
+static bool refuse_syntax(const struct reader *r, const char *cause)
 {
     size_t line = 1;
-    for (; text < at; text++)
-        line += *text == '\n';
-    return problem_set(why,
-                       "line %zu: the JSON is invalid or cut off; look for a trailing comma, a "
-                       "comment or other text",
-                       line);
+    for (const char *c = r->text; c < r->at; c++)
+        line += *c == '\n';
+    return problem_set(r->why, "line %zu: %s", line,
+                       cause != NULL
+                           ? cause
+                           : "the JSON is invalid or cut off; look for a trailing comma, a "
+                             "comment or other text");
+}
+
+/* Skips blanks, and then `sign` if that comes next. */
+static bool accept(struct reader *r, char sign)
+{
+    r->at += strspn(r->at, blanks);
+    bool is_next = *r->at == sign && sign != '\0';
+    r->at += is_next;
+    return is_next;
+}
+
+/* Returns the next value, or NULL with the error. */
+static cJSON *parse_value(struct reader *r)
+{
+    const char *start = r->at += strspn(r->at, blanks);
+    size_t left = (size_t)(r->end - start);
+    bool is_cut = left > JSONL_ENTRY_BYTES_MAX;
+    cJSON *value =
+        cJSON_ParseWithLengthOpts(start, is_cut ? JSONL_ENTRY_BYTES_MAX : left, &r->at, false);
+    if (value == NULL)
+        refuse_syntax(r, is_cut ? "the JSON is invalid, or an entry " JSONL_ENTRY_TOO_LONG : NULL);
+    return value;
+}
+
+/* Takes the rest of an array. */
+static bool take_entries(struct reader *r, bool is_etcd)
+{
+    if (accept(r, ']'))
+        return true;
+    do {
+        cJSON *entry = parse_value(r);
+        bool ok = entry != NULL && take_entry(r, entry, is_etcd);
+        cJSON_Delete(entry);
+        if (!ok)
+            return false;
+        if (r->nodes->count > JSONL_ENTRIES_MAX)
+            return problem_set(r->why, JSONL_TOO_MANY_ENTRIES);
+    } while (accept(r, ','));
+    return accept(r, ']') || refuse_syntax(r, NULL);
+}
+
+/* What the members of an answer of etcd have said so far. */
+struct answer {
+    bool is_etcd, has_keys, has_count;
+};
+
+static bool refuse_shape(const struct reader *r)
+{
+    return problem_set(r->why, "expected an array of keys, as etcdctl and consul write it");
+}
+
+static bool take_member(struct reader *r, const char *name, struct answer *a)
+{
+    bool is_keys = strcasecmp(name, "kvs") == 0;
+    if (is_keys && accept(r, '[')) {
+        a->is_etcd = a->has_keys = true;
+        return take_entries(r, true);
+    }
+    cJSON *value = parse_value(r);
+    bool ok = value != NULL && (!is_keys || cJSON_IsNull(value) || refuse_shape(r));
+    if (ok && strcasecmp(name, "more") == 0 && cJSON_IsTrue(value))
+        ok = problem_set(r->why, "has only some of the keys; run etcdctl without --limit");
+    a->is_etcd |= strcasecmp(name, "header") == 0;
+    a->has_count |= strcasecmp(name, "count") == 0 && is_nonzero(value);
+    cJSON_Delete(value);
+    return ok;
+}
+
+/* Takes the rest of an object. */
+static bool take_answer(struct reader *r)
+{
+    struct answer a = {0};
+    if (accept(r, '}'))
+        return refuse_shape(r);
+    do {
+        cJSON *name = parse_value(r);
+        bool ok = name != NULL &&
+                  ((cJSON_IsString(name) && accept(r, ':')) ? take_member(r, name->valuestring, &a)
+                                                            : refuse_syntax(r, NULL));
+        cJSON_Delete(name);
+        if (!ok)
+            return false;
+    } while (accept(r, ','));
+    if (!accept(r, '}'))
+        return refuse_syntax(r, NULL);
+    if (a.is_etcd && a.has_count && !a.has_keys)
+        return problem_set(r->why, "has only a count; run etcdctl without --count-only");
+    return a.is_etcd || refuse_shape(r);
+}
+
+static bool take_document(struct reader *r)
+{
+    r->is_etcd = r->has_value = false;
+    if (accept(r, '['))
+        return take_entries(r, false);
+    if (accept(r, '{'))
+        return take_answer(r);
+    cJSON *other = parse_value(r);
+    bool is_json = other != NULL;
+    cJSON_Delete(other);
+    return is_json && refuse_shape(r);
 }
 
 static bool take_documents(struct reader *r, char *text)
 {
     if (!jsonl_mark_nuls(text))
         return problem_set(r->why, "\\u needs four hexadecimal digits");
-    const char *end = text + strlen(text);
-    for (const char *at = text; *(at += strspn(at, blanks)) != '\0';) {
-        cJSON *document = cJSON_ParseWithLengthOpts(at, (size_t)(end - at), &at, false);
-        bool ok = document != NULL ? take_document(r, document) : refuse_syntax(text, at, r->why);
-        cJSON_Delete(document);
-        if (!ok)
+    r->text = r->at = text;
+    r->end = text + strlen(text);
+    while (*(r->at += strspn(r->at, blanks)) != '\0') {
+        if (!take_document(r))
             return false;
+        r->notes->lacks_values |= r->is_etcd && !r->has_value;
     }
     return r->nodes->count > 0 ||
            problem_set(r->why, "contains no keys; the result is empty, so check the prefix");
@@ -174,15 +262,21 @@ static bool merge(const struct nodes *keys, struct nodes *n, struct problem *why
     return true;
 }
 
-/* The first name decides for a document that is damaged. */
-static bool is_foreign(const char *text)
+/* The first name decides for a document that is damaged or long. */
+static bool is_foreign(const char *text, size_t length)
 {
-    text += strspn(text, blanks);
-    cJSON *first = cJSON_ParseWithOpts(text + (text[0] == '['), NULL, false);
+    static const char *const names[] = {"\"header\"", "\"kvs\"",
+                                        "\"count\""}; /* jq -S sorts them */
+    size_t skipped = strspn(text, blanks);
+    const char *start = text + skipped, *inner = start + (start[0] == '[');
+    length -= (size_t)(inner - text);
+    cJSON *first = cJSON_ParseWithLength(
+        inner, length < JSONL_ENTRY_BYTES_MAX ? length : JSONL_ENTRY_BYTES_MAX);
     bool is_ours = field(first, "path") != NULL,
-         is_theirs = text[0] == '[' || is_etcd_answer(first);
-    if (first == NULL && text[0] == '{')
-        is_theirs = strncmp(text + 1 + strspn(text + 1, blanks), "\"header\"", 8) == 0;
+         is_theirs = start[0] == '[' || is_etcd_answer(first);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names) && first == NULL && start[0] == '{'; i++)
+        is_theirs |=
+            strncmp(start + 1 + strspn(start + 1, blanks), names[i], strlen(names[i])) == 0;
     cJSON_Delete(first);
     return is_theirs && !is_ours;
 }
@@ -195,7 +289,7 @@ bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,
     char *text = decode_lines(data, length, &text_length, why);
     if (text == NULL)
         return false;
-    if (!is_foreign(text)) {
+    if (!is_foreign(text, text_length)) {
         free(text);
         return jsonl_parse(data, length, n, why);
     }

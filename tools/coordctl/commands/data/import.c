@@ -70,7 +70,7 @@ static int load_file(struct import *m, const char *file)
 {
     struct problem why;
     size_t length;
-    char *data = input_read(file, JSONL_FILE_BYTES_MAX, &length);
+    char *data = input_read_large(file, JSONL_FILE_BYTES_MAX, JSONL_STREAM_BYTES_MAX, &length);
     if (data == NULL) {
         if (file[0] == '/')
             text_message("the file comes first: import FILE [PATH]; - is standard input");

@@ -142,8 +142,12 @@ static bool take_lines(char *text, size_t length, struct nodes *n, struct proble
         char *line = text + at, *feed = memchr(line, '\n', length - at);
         size_t bytes = feed != NULL ? (size_t)(feed - line) : length - at;
         line[bytes] = '\0';
+        if (bytes > JSONL_ENTRY_BYTES_MAX)
+            return problem_set(why, "line %zu: " JSONL_ENTRY_TOO_LONG, number);
         if (!take_line(line, number, n, &cause))
             return problem_set(why, "line %zu: %s", number, cause.text);
+        if (n->count > JSONL_ENTRIES_MAX)
+            return problem_set(why, JSONL_TOO_MANY_ENTRIES);
         at += bytes + 1;
     }
     return n->count > 0 || problem_set(why, "contains no nodes");

@@ -5,7 +5,16 @@
 #include "tools/common/problem.h"
 #include "tools/coordctl/commands/data/nodes.h"
 
-enum { JSONL_FILE_BYTES_MAX = 2000 << 20 }; /* more than any export; larger files are refused */
+/* Larger inputs are refused. Each limit is above that of any export, except that a stream has no
+ * room for the escapes of 100 MiB of control characters. */
+enum {
+    JSONL_FILE_BYTES_MAX = 2000 << 20,
+    JSONL_STREAM_BYTES_MAX = 600 << 20,
+    JSONL_ENTRY_BYTES_MAX = 8 << 20, /* cJSON takes up to 40 times as much */
+    JSONL_ENTRIES_MAX = 4000000,
+};
+#define JSONL_ENTRY_TOO_LONG   "is longer than the limit of 8 MiB"
+#define JSONL_TOO_MANY_ENTRIES "has more than the limit of 4000000 entries"
 
 /* A line without its line feed. The caller frees it. */
 char *jsonl_format(const struct item *item);
