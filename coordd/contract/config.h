@@ -102,9 +102,12 @@ struct replica_config {
     uint32_t heartbeat_ms;  /* 0: a seventh of the lease */
     bool aligns_heartbeats; /* send heartbeats together with the process's other cells */
     uint32_t rate_ppm;      /* bound on the drift of any two clocks' rates; 0: default */
-    /* If set, KeepAlives and all but stale reads wait until a quorum has answered a round that was
-     * sent after they arrived. Their answers then do not depend on this machine's clock. */
-    bool distrusts_clocks;
+    /* By default, renewals, attaches and all but stale reads wait until a quorum has answered a
+     * round that was sent after they arrived. Their answers then do not depend on this machine's
+     * clock. With `trusts_clocks`, the leader answers them under its lease. With
+     * `distrusts_clocks`, KeepAlives start rounds, and clients may cache nothing. At most one of
+     * the two is set. */
+    bool trusts_clocks, distrusts_clocks;
     bool audits_writes; /* the audit log also gets ordinary writes that succeed */
     /* These three are for service/root_list.c, and are unset in a Byzantine cell. `is_new` says
      * that this member has begun the cell by an init, a founding or a restore, and has required TLS

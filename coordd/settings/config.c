@@ -312,7 +312,7 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
     char cell[SETTING_TEXT_BYTES_MAX] = "";
     char audit[SETTING_TEXT_BYTES_MAX] = "admin", style[SETTING_TEXT_BYTES_MAX] = "text";
     uint64_t id = 0, lease_ms = 0, heartbeat_ms = 0, rate_ppm = 0, wal_mib = 0, frames = 0;
-    uint64_t slots = 0, bytes = 0, keep = 0, trust = 1, reserve_mib = RESERVE_MIB_MAX + 1;
+    uint64_t slots = 0, bytes = 0, keep = 0, trust = UINT64_MAX, reserve_mib = RESERVE_MIB_MAX + 1;
     uint64_t state_mib = STATE_MIB_MAX + 1, compare = 1, disk_ms = DISK_TIMEOUT_MS_DEFAULT;
     uint64_t slow_ms = UINT64_MAX, firm_ms = 0, seat = 0;
     struct setting settings[SETTINGS_MAX] = {
@@ -407,6 +407,7 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
     c.firm_ms = (uint32_t)firm_ms;
     c.heartbeat_ms = (uint32_t)heartbeat_ms;
     c.rate_ppm = (uint32_t)rate_ppm;
+    c.trusts_clocks = trust == 1;
     c.distrusts_clocks = trust == 0;
     c.compares_members = compare == 1;
     if (slow_ms == UINT64_MAX)

@@ -47,7 +47,7 @@ struct serve_config {
     uint32_t id;   /* and of this member */
     uint32_t seat; /* and of this seat; a new member takes it */
     uint32_t lease_ms, firm_ms, heartbeat_ms, rate_ppm;
-    bool distrusts_clocks;
+    bool trusts_clocks, distrusts_clocks; /* trust_clocks is 1, or 0; by default neither */
     bool audits_writes;
     bool compares_members;    /* until the cell is founded */
     uint32_t slow_round_ms;   /* 0: none is logged */
