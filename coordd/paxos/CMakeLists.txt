@@ -19,6 +19,7 @@ add_library(coord_paxos STATIC
     reconfigure.c
     record.c
     rollback.c
+    rounds.c
     space.c
     stall.c
     start.c

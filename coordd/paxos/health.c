@@ -21,11 +21,14 @@ void health_on_announcement(struct paxos *p, uint64_t chosen)
     health_on_progress(p);
 }
 
-void health_on_accepted(struct leader_peer *peer, const struct message *m, int64_t trip_ns)
+void health_on_accepted(struct leader_peer *peer, const struct message *m,
+                        const struct sending *sending, int64_t now_ns)
 {
+    int64_t trip_ns = now_ns - sending->sent_ns;
+
     peer->fitness = m->fitness;
     peer->unlinked = m->unlinked;
-    if (m->round <= peer->answered_round)
+    if (sending->first <= peer->answered_round)
         return;
     histogram_add(&peer->round_trips, trip_ns);
     /* The estimate falls at once and rises slowly, so that one late answer does not mark a link as

@@ -14,12 +14,11 @@
 #include "coordd/paxos/flow.h"
 #include "coordd/paxos/lease.h"
 #include "coordd/paxos/membership.h"
+#include "coordd/paxos/rounds.h"
 #include "coordd/paxos/stall.h"
 #include "libcoord/base/histogram.h"
 
 enum {
-    LEADER_ROUNDS = 512,     /* rounds whose sending times are remembered */
-    LEADER_ROUND_MIN_MS = 2, /* a round is shared by what is sent within this time */
     LEADER_STALL_LEASES = 4, /* without getting on, if another would: step down */
     LEADER_OVERDUE_PART = 3, /* of a lease without a quorum's grants: send empty heartbeats */
     LEADER_DEAF_LEASES = 2,  /* without a quorum's answers: step down */
@@ -35,6 +34,7 @@ struct leader_peer {
     uint32_t held_level; /* of the program that stored `held`; it outlasts the link */
     bool granting;       /* its last answer granted the lease */
     uint64_t answered_round;
+    uint64_t asked_round;         /* the latest that it was sent only to confirm the leader */
     int64_t listed_ns;            /* since when this leader has had it as a peer */
     int64_t answered_ns;          /* sending time of the latest round it answered */
     int64_t granted_ns;           /* ... and granted the lease for */
@@ -59,11 +59,7 @@ struct leader {
     struct leader_lease lease;
     struct stall stall;
     int64_t heartbeat_at_ns;
-    uint64_t round;   /* the latest */
-    bool fresh_round; /* the next message begins one, however short the last */
-    int64_t round_sent_ns[LEADER_ROUNDS];
-    int64_t round_lead_ns[LEADER_ROUNDS]; /* paxos.lead_ns at that time */
-    uint32_t round_firm_ms[LEADER_ROUNDS];
+    struct rounds rounds;
     bool dirty; /* something is to be sent in this step */
     struct leader_peer peers[PAXOS_MEMBERS_MAX];
 };

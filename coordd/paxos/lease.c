@@ -71,7 +71,7 @@ int64_t lease_next_heartbeat_ns(const struct paxos *p)
 
 uint32_t lease_firm_ms(const struct paxos *p)
 {
-    bool bridges = p->leader.next_slot == p->acceptor.chosen + 1 && !p->config.distrusts_clocks &&
+    bool bridges = p->leader.next_slot == p->acceptor.chosen + 1 && p->config.trusts_clocks &&
                    p->config.heartbeat_ms <= LEASE_BRIDGED_MS_MAX;
 
     return (uint32_t)ns_min(least_firm_ms(p) + (bridges ? heartbeat_ms(p) : 0), p->config.lease_ms);
@@ -103,14 +103,14 @@ static void measure(struct paxos *p, int64_t trip_ns)
         lease->trip_ns += (trip_ns - lease->trip_ns) / TRIP_SAMPLES;
 }
 
-void lease_granted(struct paxos *p, uint32_t place, uint64_t round)
+void lease_granted(struct paxos *p, uint32_t place, const struct sending *sending)
 {
     struct leader *l = &p->leader;
     struct leader_peer *peer = &l->peers[place];
-    int64_t sent_ns = l->round_sent_ns[round % LEADER_ROUNDS], before_ns = l->lease.granted_ns;
-    int64_t firm_until_ns = sent_ns + certain_ns(p, l->round_firm_ms[round % LEADER_ROUNDS]);
+    int64_t sent_ns = sending->sent_ns, before_ns = l->lease.granted_ns;
+    int64_t firm_until_ns = sent_ns + certain_ns(p, sending->firm_ms);
 
-    firm_until_ns -= p->lead_ns - l->round_lead_ns[round % LEADER_ROUNDS];
+    firm_until_ns -= p->lead_ns - sending->lead_ns;
     peer->granted_ns = ns_max(peer->granted_ns, sent_ns);
     peer->firm_until_ns = ns_max(peer->firm_until_ns, firm_until_ns);
     if (peer->granted_ns <= before_ns && peer->firm_until_ns <= l->lease.until_ns)

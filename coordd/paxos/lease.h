@@ -32,6 +32,7 @@ struct leader_lease {
 };
 
 struct paxos;
+struct sending;
 
 /* Initializes the lease of a new leader, which has no grants yet. */
 void lease_begin(struct paxos *p);
@@ -41,7 +42,7 @@ uint32_t lease_firm_ms(const struct paxos *p);
 int64_t lease_next_heartbeat_ns(const struct paxos *p);
 /* Postpones the next renewal. The leader calls it when a round has gone to all peers. */
 void lease_asked(struct paxos *p);
-/* Counts the grant of the peer at `place` for `round`, which is one of the last LEADER_ROUNDS. */
-void lease_granted(struct paxos *p, uint32_t place, uint64_t round);
+/* Counts the grant of the peer at `place` for a round of that sending. */
+void lease_granted(struct paxos *p, uint32_t place, const struct sending *sending);
 
 #endif

@@ -290,6 +290,9 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
     case PAXOS_EVENT_ROUND:
         leader_begin_round(p);
         break;
+    case PAXOS_EVENT_CONFIRM:
+        leader_confirm(p);
+        break;
     case PAXOS_EVENT_HAND_OVER:
         relinquish(p, e->from, out);
         break;

@@ -24,7 +24,7 @@ void admin_drop_all(struct service *sv)
         drop_first(&sv->admin);
 }
 
-static void enqueue(struct admin_queue *q, const struct client_stream *s,
+static void enqueue(struct admin_queue *q, uint64_t round, const struct client_stream *s,
                     const Coord__V1__Admin *request)
 {
     uint8_t bytes[ADMIN_BYTES_MAX];
@@ -35,6 +35,7 @@ static void enqueue(struct admin_queue *q, const struct client_stream *s,
     q->waiting[q->count++] =
         (struct admin_request){.stream = s->id,
                                .request = copy,
+                               .round = round,
                                .principal = check_strndup(s->principal, strlen(s->principal))};
     q->asked = true;
 }
@@ -87,7 +88,7 @@ void admin_asked(struct service *sv, struct client_stream *s, const Coord__V1__A
         streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__THROTTLED,
                               "too many member requests are waiting");
     } else {
-        enqueue(&sv->admin, s, request);
+        enqueue(&sv->admin, confirm_now(sv), s, request);
     }
 }
 
@@ -111,7 +112,9 @@ const Coord__V1__Admin *service_admin_first(struct service *sv)
 {
     while (sv->admin.count > 0 && first_stream(sv) == NULL)
         drop_first(&sv->admin);
-    return sv->admin.count == 0 ? NULL : sv->admin.waiting[0].request;
+    if (sv->admin.count == 0 || !confirm_is_done(sv, sv->admin.waiting[0].round))
+        return NULL;
+    return sv->admin.waiting[0].request;
 }
 
 void service_admin_ordered(struct service *sv, uint64_t slot)

@@ -273,11 +273,12 @@ static void begin_caching(struct service *sv, struct cacher *c)
 
 /* Whoever has something to forget, or may have, gets no more time before it says that it is
  * done. And who trusts no clock grants no lease that relies on one. */
-static void renew(struct service *sv, struct client_stream *s, struct cacher *c, uint64_t stamp)
+static void renew(struct service *sv, struct client_stream *s, struct cacher *c, uint64_t stamp,
+                  bool confirmed)
 {
     if (sv->config->distrusts_clocks || c->unknown || !list_empty(&c->doomed))
         return;
-    if (!status_lease_valid(sv)) {
+    if (!confirmed) {
         renewals_cache_later(sv, s, stamp);
         return;
     }
@@ -286,7 +287,8 @@ static void renew(struct service *sv, struct client_stream *s, struct cacher *c,
     streams_cache_lease(sv, s, stamp, CACHE_LEASE_MS);
 }
 
-void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m)
+void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m,
+                    bool confirmed)
 {
     const struct lease *l = leases_find(sv, s->session);
     struct cacher *c = cacher_of(sv, s->session);
@@ -303,7 +305,7 @@ void caches_request(struct service *sv, struct client_stream *s, const Coord__V1
            container_of(at, struct copy, of_cacher)->number <= m->invalidated)
         forget(sv, container_of(at, struct copy, of_cacher));
     if (m->stamp != 0)
-        renew(sv, s, c, m->stamp);
+        renew(sv, s, c, m->stamp, confirmed);
 }
 
 /* ---- keeping ---- */
@@ -343,8 +345,8 @@ static struct cached *cached_of(struct service *sv, struct slice path)
     return name;
 }
 
-/* A copy needs no lease of the leader. The client uses it only under its cache lease, which does,
- * and which the next leader waits for. */
+/* A copy needs no confirmation of the leader. The client uses it only under its cache lease, which
+ * does, and which the next leader waits for. */
 bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists)
 {
     struct cacher *c = cacher_of(sv, s->session);

@@ -8,8 +8,8 @@
  *
  * Invariants. While a copy of a name is here, nothing is on its way that may change it. None
  * is given out while a change is held back, nor before all that may change the name is
- * applied: `busy` and `closed_slot` say when. A lease is granted and a copy registered only
- * under the leader's own lease, so whoever leads next knows when the last of them is over;
+ * applied: `busy` and `closed_slot` say when. A lease is granted only
+ * by a confirmed leader (confirm.c), so whoever leads next knows when the last of them is over;
  * it holds back every change until then, or until each session that is known to cache
  * (proto BeginCaching) has told it that nothing is kept. That a stream attaches tells nothing:
  * it may be one that the client gave up long ago.
@@ -60,7 +60,9 @@ void caches_begin(struct service *sv, uint64_t session);
 bool caches_end(struct service *sv);
 /* The session is over. */
 void caches_ended(struct service *sv, uint64_t session);
-void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m);
+/* Unless the leader is `confirmed` for this request, the cache lease is granted later. */
+void caches_request(struct service *sv, struct client_stream *s, const Coord__V1__CacheRequest *m,
+                    bool confirmed);
 /* Whether the session may keep the answer that is about to be given. */
 bool caches_keep(struct service *sv, struct client_stream *s, struct slice path, bool exists);
 /* Until when a change of this name would wait for the session; 0: it would not. For checks. */

@@ -247,9 +247,9 @@ void catch_up_before_answer(struct service *sv, struct client_stream *s)
 
 void catch_up_due(struct service *sv, struct client_stream *s)
 {
-    /* What shows the present waits until it is known again. Without trust in clocks a
+    /* What shows the present waits until it is known again. Without a lease in use, a
      * round has confirmed it after the watch was asked for. */
-    if (s->due_count > 0 && !sv->config->distrusts_clocks && !status_lease_valid(sv)) {
+    if (s->due_count > 0 && confirm_by_lease(sv) && !status_lease_valid(sv)) {
         service_want_lease(sv);
         return;
     }
@@ -286,13 +286,16 @@ void catch_up_tick(struct service *sv)
 {
     if (sv->now_ns >= sv->progress_at_ns) {
         sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
-        if (!sweep_is_on(&sv->marks))
+        if (!sweep_is_on(&sv->marks)) {
             streams_begin_sweep(sv, &sv->marks);
+            sv->marks_round = confirm_soon(sv);
+        }
     }
     if (!sweep_is_on(&sv->marks) || service_delivers(sv))
         return;
-    if (!status_lease_valid(sv)) {
-        renewals_want_lease(sv);
+    if (!confirm_is_done(sv, sv->marks_round)) {
+        if (sv->marks_round == 0) /* the lease may have lapsed meanwhile */
+            (void)confirm_soon(sv);
         return;
     }
     budget_next_turn(&sv->budget);

@@ -159,44 +159,6 @@ void deferred_drop_all(struct service *sv, struct client_stream *s)
     }
 }
 
-/* ---- rounds ---- */
-
-/* While one is under way all that come share the next. */
-uint64_t deferred_want_round(struct service *sv)
-{
-    sv->round_wanted = true;
-    return status_round(sv) + 1;
-}
-
-/* Every message of the round leaves after the reads that wait for it arrived. */
-bool service_take_round(struct service *sv)
-{
-    if (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked)) {
-        sv->round_asked = 0;
-        sv->round_answered = true;
-        if (sv->config->distrusts_clocks) /* else only a grant ends the wait */
-            sv->waited_ns = 0;
-    }
-    if (sv->round_asked != 0 || !sv->round_wanted)
-        return false;
-    sv->round_wanted = false;
-    return true;
-}
-
-void service_round_begun(struct service *sv, uint64_t round)
-{
-    sv->round_asked = round;
-}
-
-bool service_take_lease_round(struct service *sv)
-{
-    bool wanted = sv->lease_wanted;
-
-    if (status_lease_valid(sv))
-        sv->lease_wanted = sv->lease_awaited = false;
-    return wanted && sv->now_ns >= status_lease_round_at(sv);
-}
-
 /* ---- serving ---- */
 
 /* A reader for whom much waits already is asked to read first. */
@@ -213,7 +175,9 @@ bool deferred_ready(const struct service *sv, const struct client_stream *s, uin
     if (status_applied(sv) < wait_slot || !deferred_reader_has_room(sv, s) ||
         (!deferred_may_read(sv) && s->kind != REPLICA_STREAM_KEEPALIVE))
         return false;
-    return wait_round == 0 ? status_lease_valid(sv) : status_round_answered(sv, wait_round);
+    if (wait_round == 0 && !confirm_by_lease(sv))
+        return sv->leading && status_round_answered(sv, sv->term_round);
+    return confirm_is_done(sv, wait_round);
 }
 
 static void unpark(struct service *sv, struct client_stream *s, const struct deferred *p)
@@ -269,10 +233,10 @@ void deferred_release_answers(struct service *sv, struct client_stream *s)
 static void want_lease_for(struct service *sv, const struct client_stream *s,
                            const struct deferred *p)
 {
-    if (p->wait_round != 0 || p->wait_blocked != 0 || s->lagging)
+    if (!confirm_by_lease(sv) || p->wait_round != 0 || p->wait_blocked != 0 || s->lagging)
         return;
     if (s->kind == REPLICA_STREAM_KEEPALIVE)
-        renewals_want_lease(sv);
+        (void)confirm_soon(sv);
     else if (status_applied(sv) >= p->wait_slot)
         service_want_lease(sv);
 }
@@ -317,12 +281,13 @@ static bool is_worth_a_look(struct service *sv)
     struct deferred_look was = sv->looked;
 
     sv->looked = (struct deferred_look){.applied = status_applied(sv),
+                                        .round_confirmed = status_round_confirmed(sv),
                                         .lease_valid = status_lease_valid(sv),
                                         .handing_over = sv->handing_over};
     return was.again || was.applied != sv->looked.applied ||
            was.lease_valid != sv->looked.lease_valid ||
-           was.handing_over != sv->looked.handing_over || sv->round_answered ||
-           (sv->round_asked != 0 && status_round_answered(sv, sv->round_asked));
+           was.handing_over != sv->looked.handing_over ||
+           was.round_confirmed != sv->looked.round_confirmed;
 }
 
 /* To serve one may end another: whose session attaches here leaves the stream before. So the
@@ -331,10 +296,8 @@ void deferred_serve(struct service *sv)
 {
     struct list *at;
 
-    if (is_worth_a_look(sv)) {
-        sv->round_answered = false;
+    if (is_worth_a_look(sv))
         list_append_all(&sv->waiting_todo, &sv->waiting);
-    }
     budget_next_turn(&sv->budget);
     while ((at = list_first(&sv->waiting_todo)) != NULL && budget_left(&sv->budget)) {
         list_remove(at);

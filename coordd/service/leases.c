@@ -50,18 +50,12 @@ uint64_t leases_ms_until(const struct service *sv, int64_t clock_ns)
     return (uint64_t)((ns_max(clock_ns - leases_clock_ns(sv), 0) + NS_PER_MS - 1) / NS_PER_MS);
 }
 
-static bool waits_for_majority(const struct service *sv)
-{
-    if (sv->config->distrusts_clocks)
-        return sv->round_asked != 0 && !status_round_answered(sv, sv->round_asked);
-    return (sv->lease_wanted || sv->lease_awaited) && !status_lease_valid(sv);
-}
-
-/* A KeepAlive may wait for two round trips also in a healthy cell. But an earlier silence, too, is
- * measured as a round trip, and two waits must not use up a lease. */
+/* A KeepAlive may wait for two round trips and a heartbeat also in a healthy cell. But an earlier
+ * silence, too, is measured as a round trip, and two waits must not use up a lease. */
 static int64_t patience_ns(const struct service *sv)
 {
-    int64_t trips_ns = 2 * status_trip_ns(sv);
+    int64_t trips_ns =
+        2 * status_trip_ns(sv) + (sv->round_awaited != 0 ? ms_to_ns(PAXOS_AWAIT_MS_MAX) : 0);
 
     trips_ns = ns_min(trips_ns, ms_to_ns(LIMIT_SESSION_TTL_MIN_MS) / 3);
     return ns_max(ms_to_ns(LEASE_STALL_MS), trips_ns);
@@ -69,7 +63,7 @@ static int64_t patience_ns(const struct service *sv)
 
 int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
 {
-    bool stands = waits_for_majority(sv) && sv->waited_ns >= patience_ns(sv);
+    bool stands = confirm_is_awaited(sv) && sv->waited_ns >= patience_ns(sv);
 
     return stands ? NEVER_NS : leases_stretch_ns(sv, clock_ns) + sv->stalled_ns;
 }
@@ -208,7 +202,7 @@ void leases_step(struct service *sv)
     int64_t late_ns = sv->now_ns - ns_max(sv->wake_at_ns, sv->last_step_ns);
     int64_t stood_ns = 0;
 
-    sv->waited_ns = waits_for_majority(sv) ? sv->waited_ns + passed_ns : 0;
+    sv->waited_ns = confirm_is_awaited(sv) ? sv->waited_ns + passed_ns : 0;
     if (sv->term == TERM_BEGINS) /* no KeepAlive is answered yet */
         stood_ns = passed_ns;
     /* Later than it asked to be woken: it was this process, or its machine. */

@@ -27,12 +27,12 @@ bool redirects_holds(struct service *sv, struct client_stream *s)
     return true;
 }
 
-/* They wait for the lease among what is deferred, which only a leader serves. Without trust in
- * clocks they would need a round of that leader. */
+/* They wait among what is deferred, which only a leader serves. Its lease or its term_round
+ * confirms it. */
 void redirects_keep(struct service *sv, struct client_stream *s, struct slice bytes)
 {
     s->begun = true;
-    s->lacks_messages |= sv->config->distrusts_clocks || !deferred_may_message(sv, s, bytes.length);
+    s->lacks_messages |= !deferred_may_message(sv, s, bytes.length);
     if (s->lacks_messages)
         deferred_drop_all(sv, s);
     else

@@ -1,11 +1,7 @@
-/* renewals.c - answers KeepAlives and waiting cache requests, while the leader has its own lease.
- * With distrusts_clocks, a KeepAlive needs a quorum round instead, and no cache lease is granted.
+/* renewals.c - answers KeepAlives and cache requests once the leader is confirmed (confirm_soon).
  *
- * The leader's lease can lapse between two heartbeats. KeepAlives then wait for the next heartbeat
- * if it is due within RENEWAL_WAIT_MS, and otherwise ask for a round. On a session's stream, they
- * do not queue behind deferred reads. */
+ * On a session's stream, they do not queue behind deferred reads. */
 #include "coordd/service/inner.h"
-#include "coordd/service/status_paxos.h"
 
 /* A session that is being killed, or has a revoked lock, gets no renewal. So its lease runs out at
  * the client even if the client ignores the revocation. */
@@ -25,7 +21,7 @@ Coord__V1__Status renewals_renew(struct service *sv, struct lease *l)
 
 bool renewals_may_answer(const struct service *sv)
 {
-    return !sv->config->distrusts_clocks && status_lease_valid(sv);
+    return confirm_by_lease(sv) && status_lease_valid(sv);
 }
 
 static bool is_authentic(const struct service *sv, const Coord__V1__Beat *beat)
@@ -64,18 +60,18 @@ void renewals_renew_unanswered(struct service *sv, uint64_t session, ProtobufCBi
         (void)renewals_renew(sv, l);
 }
 
-void renewals_want_lease(struct service *sv)
+/* Returns the stream's renewal that a request may join. The first never waits for a later round
+ * than it did, so further requests cannot put it off. */
+static struct renewal *wait_for_confirmation(struct service *sv, struct client_stream *s)
 {
-    sv->lease_awaited = true;
-    if (status_heartbeat_at(sv) - sv->now_ns > ms_to_ns(RENEWAL_WAIT_MS))
-        service_want_lease(sv);
-}
+    uint64_t round = confirm_soon(sv);
+    bool waits = !list_empty(&s->renewing);
+    struct renewal *r = &s->renewals[waits && s->renewals[0].round != round];
 
-static void wait_for_lease(struct service *sv, struct client_stream *s)
-{
-    if (list_empty(&s->renewal.place))
-        list_append(&sv->renewals, &s->renewal.place);
-    renewals_want_lease(sv);
+    if (!waits)
+        list_append(&sv->renewals, &s->renewing);
+    r->round = round;
+    return r;
 }
 
 /* With distrusts_clocks the KeepAlive is not answered. The client sends it again on a KeepAlive
@@ -88,33 +84,35 @@ void renewals_beat(struct service *sv, struct client_stream *s, const Coord__V1_
     }
     renewals_renew_unanswered(sv, beat->session, beat->secret);
     if (!sv->config->distrusts_clocks) {
-        s->renewal.has_beat = true;
-        s->renewal.beat_stamp = beat->stamp;
-        s->renewal.is_authentic = is_authentic(sv, beat);
-        wait_for_lease(sv, s);
+        struct renewal *r = wait_for_confirmation(sv, s);
+
+        r->has_beat = true;
+        r->beat_stamp = beat->stamp;
+        r->is_authentic = is_authentic(sv, beat);
     }
 }
 
 void renewals_cache_later(struct service *sv, struct client_stream *s, uint64_t stamp)
 {
-    s->renewal.cache_stamp = stamp;
-    wait_for_lease(sv, s);
+    wait_for_confirmation(sv, s)->cache_stamp = stamp;
 }
 
-/* Answers the stream's waiting KeepAlive and cache request. Requests left over from an earlier term
- * are skipped, because their stream is closing. */
+/* Answers the stream's first KeepAlive and cache request. */
 static void serve(struct service *sv, struct client_stream *s)
 {
     Coord__V1__CacheRequest cache = COORD__V1__CACHE_REQUEST__INIT;
-    bool has_beat = s->renewal.has_beat;
+    struct renewal r = s->renewals[0];
 
-    cache.stamp = s->renewal.cache_stamp;
-    s->renewal.has_beat = false;
-    s->renewal.cache_stamp = 0;
-    if (has_beat && !s->closing && !step_down_gathered(sv))
-        answer(sv, s, s->session, s->renewal.beat_stamp, s->renewal.is_authentic);
+    s->renewals[0] = s->renewals[1];
+    s->renewals[1] = (struct renewal){0};
+    list_remove(&s->renewing);
+    if (s->renewals[0].round != 0)
+        list_append(&sv->renewals, &s->renewing);
+    cache.stamp = r.cache_stamp;
+    if (r.has_beat && !s->closing && !step_down_gathered(sv))
+        answer(sv, s, s->session, r.beat_stamp, r.is_authentic);
     if (cache.stamp != 0 && !s->closing && !sv->handing_over)
-        caches_request(sv, s, &cache);
+        caches_request(sv, s, &cache, true);
 }
 
 void renewals_serve(struct service *sv)
@@ -122,15 +120,18 @@ void renewals_serve(struct service *sv)
     struct list *first;
 
     /* While lease_awaited is set, keep asking: the awaited heartbeat may not renew the lease. */
-    if (list_empty(&sv->renewals) && !sv->lease_awaited)
+    if (sv->lease_awaited || (!list_empty(&sv->renewals) && confirm_by_lease(sv)))
+        (void)confirm_soon(sv);
+    if (list_empty(&sv->renewals))
         return;
-    if (!renewals_may_answer(sv)) {
-        renewals_want_lease(sv);
-        return;
-    }
     budget_next_turn(&sv->budget);
-    while ((first = list_first(&sv->renewals)) != NULL && budget_take(&sv->budget, WORK_SEND)) {
-        list_remove(first);
-        serve(sv, container_of(first, struct client_stream, renewal.place));
+    while ((first = list_first(&sv->renewals)) != NULL) {
+        struct client_stream *s = container_of(first, struct client_stream, renewing);
+
+        /* A stream that is left over from an earlier term is closing, and its round is void. */
+        if ((!s->closing && !confirm_is_done(sv, s->renewals[0].round)) ||
+            !budget_take(&sv->budget, WORK_SEND))
+            return;
+        serve(sv, s);
     }
 }

@@ -113,6 +113,16 @@ static inline uint64_t status_round(const struct service *sv)
     return paxos_round(sv->paxos);
 }
 
+static inline uint64_t status_round_confirmed(const struct service *sv)
+{
+    return paxos_round_confirmed(sv->paxos);
+}
+
+static inline bool status_leads_alone(const struct service *sv)
+{
+    return paxos_leads_alone(sv->paxos);
+}
+
 static inline bool status_round_answered(const struct service *sv, uint64_t round)
 {
     return paxos_round_answered(sv->paxos, round);

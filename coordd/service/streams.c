@@ -515,7 +515,7 @@ void streams_opened(struct service *sv, const struct replica_event *e)
     memcpy(s->random, e->random, sizeof s->random);
     list_init(&s->dirty);
     list_init(&s->redirects);
-    list_init(&s->renewal.place);
+    list_init(&s->renewing);
     list_init(&s->waiting);
     list_init(&s->deferred);
     list_init(&s->blocked);
@@ -535,7 +535,7 @@ static void free_stream(struct service *sv, struct client_stream *s)
     zookeeper_stream_ended(sv, s);
     list_remove(&s->dirty);
     list_remove(&s->redirects);
-    list_remove(&s->renewal.place);
+    list_remove(&s->renewing);
     list_remove(&s->waiting);
     avl_remove(&sv->streams, &s->by_id);
     buffer_release(&s->out);

@@ -34,6 +34,7 @@ bool service_begin_leading(struct service *sv, uint64_t ballot)
         return false;
     sv->term = TERM_RUNS;
     sv->leading = true;
+    sv->term_round = list_empty(&sv->redirects) || confirm_by_lease(sv) ? 0 : confirm_by_round(sv);
     delays_begin(sv);
     sv->progress_at_ns = sv->now_ns + ms_to_ns(PROGRESS_MS);
     effects_note(sv->out, NOTE_SERVING, ballot_plain(ballot), "");
@@ -59,8 +60,10 @@ void service_end_leading(struct service *sv)
     streams_begin_sweep(sv, &sv->dismissal);
     drop_queues(sv);
     step_down_drop(sv);
-    sv->round_asked = sv->root_list_slot = sv->begin_slot = 0;
-    sv->round_wanted = sv->lease_wanted = sv->lease_awaited = false;
+    sv->root_list_slot = sv->begin_slot = 0;
+    sv->round_asked = sv->round_awaited = sv->round_awaited_last = 0;
+    sv->askers = (struct askers){0};
+    sv->lease_wanted = sv->lease_awaited = false;
 }
 
 static bool drop_timers(struct service *sv)

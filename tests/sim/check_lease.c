@@ -64,7 +64,7 @@ void check_lease(struct sim *s, const struct server *n)
 bool check_lease_excuses(const struct server *n, int64_t local_ns)
 {
     const struct service *sv = &n->replica->service;
-    return paxos_lease_until(replica_paxos(n->replica)) > local_ns || n->config.distrusts_clocks ||
+    return paxos_lease_until(replica_paxos(n->replica)) > local_ns || !n->config.trusts_clocks ||
            !sv->leading || !list_empty(&sv->torn) || !list_empty(&sv->whole);
 }
 

@@ -116,7 +116,7 @@ static void trace_item(struct sim *s, const struct server *n, const struct chann
  * decided before a pause and leaves after it says when it was asked, and harms nobody. */
 static void check_keeper(struct sim *s, const struct server *n)
 {
-    if (n->is_late || s->swarm.wild_clocks != 0 || n->config.distrusts_clocks)
+    if (n->is_late || s->swarm.wild_clocks != 0 || !n->config.trusts_clocks)
         return;
     for (uint32_t i = 0; i < s->servers_count; i++)
         if (&s->servers[i] != n && server_has_lease(&s->servers[i]))

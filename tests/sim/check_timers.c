@@ -76,8 +76,9 @@ static bool check_waiting_beat(struct waiting_beat *w, const struct replica *r, 
     const struct lease *l = leases_find(&r->service, w->session);
     if (l == NULL || !r->service.leading || paxos_ballot(r->paxos) != w->ballot)
         return false;
-    w->majority_answered |= r->config.distrusts_clocks ? paxos_round_answered(r->paxos, w->round)
-                                                       : paxos_lease_valid(r->paxos, now_ns);
+    w->majority_answered |= confirm_by_lease(&r->service)
+                                ? paxos_lease_valid(r->paxos, now_ns)
+                                : paxos_round_answered(r->paxos, w->round);
     bool lease_is_over = now_ns - w->arrived_ns >= ms_to_ns(l->ttl_ms);
     if (lease_is_over && w->majority_answered)
         return false;

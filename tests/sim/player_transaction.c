@@ -115,7 +115,6 @@ Coord__V1__Freshness player_freshness(struct sim *s, struct call *call)
     }
     if (prng_chance(&s->work_random, s->swarm.quorum_ppm, PPM))
         return COORD__V1__FRESHNESS__QUORUM;
-    /* A lease is worth nothing then. */
-    call->stale = s->swarm.wild_clocks != 0 && s->swarm.distrusts_clocks == 0;
+    call->stale = swarm_excuses_old_reads(&s->swarm);
     return COORD__V1__FRESHNESS__LEASE;
 }

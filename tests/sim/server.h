@@ -65,6 +65,7 @@ struct server {
     bool paused;
     int64_t busy_until_ns; /* its steps so far take until then */
     uint64_t pause_number;
+    int64_t paused_at_ns;       /* by its own clock */
     struct server_input *inbox; /* owned, with what is in it; used while paused or busy */
     uint32_t inbox_count, inbox_capacity;
     enum server_moment doom; /* armed */

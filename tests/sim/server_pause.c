@@ -60,6 +60,7 @@ void server_pause(struct server *n, int64_t for_ns)
     if (!server_is_up(n) || n->paused)
         return;
     n->paused = true;
+    n->paused_at_ns = clock_local(&n->clock, n->sim->now_ns);
     sim_note_unrest(n->sim, 0);
     n->pause_number++;
     sim_after(n->sim, for_ns, on_resume, n, n->life, n->pause_number, 0, NULL);
@@ -104,6 +105,9 @@ void server_resume(struct server *n)
     journal_trace(&n->sim->journal, "%" PRIu32 " goes on, %" PRIu32 " events late", n->id,
                   n->inbox_count);
     n->paused = false;
+    if (n->sim->swarm.freezes != 0)
+        clock_leap(&n->clock, n->sim->now_ns,
+                   n->paused_at_ns - clock_local(&n->clock, n->sim->now_ns));
     sim_note_unrest(n->sim, 0);
     n->is_late = n->effects_left;
     if (n->effects_left)

@@ -6,6 +6,7 @@
 #ifndef TESTS_SIM_SWARM_H
 #define TESTS_SIM_SWARM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -74,7 +75,9 @@ struct swarm {
     uint32_t alone_when_wrong_ppm;           /* of such members: starts again, and hears nobody */
     uint32_t rot_every_ms, sync_fail_every_ms, torn_ppm;
     /* clocks */
-    uint32_t distrusts_clocks, clock_ppm, turn_every_ms, wall_jump_every_ms, late_us;
+    uint32_t trusts_clocks, distrusts_clocks; /* the setting trust_clocks is 1, or 0 */
+    uint32_t freezes; /* a paused server's clock stands still; it needs wild_clocks */
+    uint32_t clock_ppm, turn_every_ms, wall_jump_every_ms, late_us;
     uint32_t leap_every_ms, leap_ms; /* only with: */
     uint32_t wild_clocks;            /* they break the bound: what rests on it is not judged */
     uint32_t age_days;               /* at least; 0: the cell is new (age.h) */
@@ -102,5 +105,12 @@ void swarm_draw(struct swarm *s, uint64_t seed);
 void swarm_draw_common(struct swarm *s, uint64_t seed);
 /* One "name value" pair after the other, the zeros of faults that are off too. */
 void swarm_print(const struct swarm *s, FILE *out);
+
+/* A lease is worth nothing with wild clocks. Frozen leaders that trust theirs are judged all the
+ * same: no seed draws them, and a test shows with them that the checks find an old read. */
+static inline bool swarm_excuses_old_reads(const struct swarm *s)
+{
+    return s->wild_clocks != 0 && s->trusts_clocks != 0 && s->freezes == 0;
+}
 
 #endif

@@ -10,6 +10,7 @@ struct prng;
 void swarm_deposed(struct swarm *s, struct prng *p);
 void swarm_slow_network(struct swarm *s, struct prng *p);
 void swarm_wild_clocks(struct swarm *s, struct prng *p);
+void swarm_frozen_leaders(struct swarm *s, struct prng *p);
 void swarm_short_reigns(struct swarm *s, struct prng *p);
 void swarm_take_overs(struct swarm *s, struct prng *p);
 void swarm_narrow_links(struct swarm *s, struct prng *p);

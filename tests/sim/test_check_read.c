@@ -110,7 +110,7 @@ static void read_with_wild_clocks(uint32_t quorum_ppm)
 {
     struct call call = {0};
     two_writes();
-    sim.swarm.wild_clocks = 1;
+    sim.swarm.wild_clocks = sim.swarm.trusts_clocks = 1;
     sim.swarm.quorum_ppm = quorum_ppm;
     Coord__V1__Freshness freshness = player_freshness(&sim, &call);
     CU_ASSERT_EQUAL(freshness,

@@ -53,20 +53,11 @@ bool zk_is_certain(struct service *sv, uint64_t slot, uint64_t *round, bool in_a
 {
     struct zookeeper *zk = sv->zookeeper;
 
-    if (!sv->config->distrusts_clocks) {
-        if (in_a_hurry)
-            service_want_lease(sv);
-        else if (!status_lease_valid(sv))
-            renewals_want_lease(sv);
-        return status_applied(sv) >= slot && status_lease_valid(sv);
-    }
-    if (*round == 0) {
-        *round = deferred_want_round(sv);
-        sv->budget.unfinished = true;
-    }
-    if (status_round_answered(sv, *round))
+    if (*round == 0 || (in_a_hurry && *round > status_round(sv)))
+        *round = in_a_hurry ? confirm_now(sv) : confirm_soon(sv);
+    if (confirm_is_done(sv, *round))
         return status_applied(sv) >= slot;
-    if (zk->round == 0 || *round < zk->round)
+    if (*round != 0 && (zk->round == 0 || *round < zk->round))
         zk->round = *round;
     return false;
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What a leader answers under its lease alone, and what it answers when it is told not to
-trust clocks: nothing that no majority has confirmed."""
+"""What a leader answers under its lease alone when it is told to trust the clocks, and what it
+answers otherwise: nothing that no majority has confirmed."""
 
 import unittest
 
@@ -46,8 +46,12 @@ class Rounds(unittest.TestCase):
                 self.assertEqual(wire.begun(back.wait_messages(1))[0], 0)
 
     def test_under_a_lease_it_answers_alone(self):
-        self.ask_alone(LEASE, lambda answers: cell.until(
+        self.ask_alone((*LEASE, "--trust-clocks", "1"), lambda answers: cell.until(
             lambda: answers() == (1, 1, 1), 10, "all three are answered"))
+
+    def test_by_default_it_answers_nothing_alone(self):
+        self.ask_alone(LEASE, lambda answers: cell.stays(
+            lambda: answers() == (0, 0, 0), 1, "nothing is answered"))
 
     def test_without_trust_in_clocks_it_answers_nothing_alone(self):
         self.ask_alone((*LEASE, "--trust-clocks", "0"), lambda answers: cell.stays(

@@ -45,13 +45,36 @@ static void send_item(struct subscriber *s, Coord__V1__Item *item)
     blob_unref(bytes);
 }
 
-static Coord__V1__BeatAnswer renewal_of(const Coord__V1__Beat *beat)
+/* It waits for the next heartbeat, whose packets may stall like those to a client. A repetition
+ * while it waits gets no answer of its own. */
+static void hold_renewal(struct subscriber *s, bool is_apart, const Coord__V1__Beat *beat)
+{
+    enum { HEARTBEAT_MS = 100, STALL_MS = 300, STALLS_ONE_IN = 4 };
+    struct line_world *w = s->world;
+    int64_t wait_ns = ms_to_ns(HEARTBEAT_MS) - w->now_ns % ms_to_ns(HEARTBEAT_MS);
+
+    if (w->plan.stall_ppm != 0 && w->turns.running_count > 0 &&
+        prng_chance(&w->random, 1, STALLS_ONE_IN))
+        wait_ns += ms_to_ns(STALL_MS);
+    if (s->renewals[is_apart].due_ns == 0)
+        s->renewals[is_apart] = (struct line_renewal){beat->stamp, w->now_ns + wait_ns};
+}
+
+/* On the KeepAlive stream, the answer is the bare stamp. */
+static void answer_renewal(struct subscriber *s, bool is_apart)
 {
     Coord__V1__BeatAnswer renewal = COORD__V1__BEAT_ANSWER__INIT;
+    Coord__V1__Item item = COORD__V1__ITEM__INIT;
 
-    renewal.session = beat->session;
-    renewal.stamp = beat->stamp;
-    return renewal;
+    s->renewals[is_apart].due_ns = 0;
+    renewal.session = s->index + 1;
+    renewal.stamp = s->renewals[is_apart].stamp;
+    item.beat = &renewal;
+    item.kind_case = COORD__V1__ITEM__KIND_BEAT;
+    if (is_apart)
+        line_write(&s->flow, slice_of(&renewal.stamp, sizeof renewal.stamp), true);
+    else
+        send_item(s, &item);
 }
 
 static void send_begun(struct subscriber *s)
@@ -78,25 +101,18 @@ void line_leader_request(struct subscriber *s, struct slice bytes)
     CHECK(m != NULL);
     if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_OPEN)
         send_begun(s);
-    for (size_t i = 0; i < m->n_beats; i++) {
-        Coord__V1__BeatAnswer renewal = renewal_of(m->beats[i]);
-        Coord__V1__Item item = COORD__V1__ITEM__INIT;
-
-        item.beat = &renewal;
-        item.kind_case = COORD__V1__ITEM__KIND_BEAT;
-        send_item(s, &item);
-    }
+    for (size_t i = 0; i < m->n_beats; i++)
+        hold_renewal(s, false, m->beats[i]);
     coord__v1__session_request__free_unpacked(m, NULL);
 }
 
-/* The answer is the bare stamp. */
 void line_leader_beat(struct subscriber *s, struct slice bytes)
 {
     Coord__V1__KeepAliveRequest *m =
         coord__v1__keep_alive_request__unpack(NULL, bytes.length, bytes.data);
 
     CHECK(m != NULL && m->n_beats == 1);
-    line_write(&s->flow, slice_of(&m->beats[0]->stamp, sizeof m->beats[0]->stamp), true);
+    hold_renewal(s, true, m->beats[0]);
     s->world->tallies[LINE_TALLY_LATE_BEATS]++;
     coord__v1__keep_alive_request__free_unpacked(m, NULL);
 }
@@ -129,9 +145,13 @@ void line_leader_change(struct line_world *w, uint32_t number)
 
 void line_leader_tick(struct line_world *w)
 {
-    for (struct subscriber *s = w->subscribers; s < w->subscribers + w->plan.clients_count; s++)
+    for (struct subscriber *s = w->subscribers; s < w->subscribers + w->plan.clients_count; s++) {
+        for (int is_apart = 0; is_apart < 2; is_apart++)
+            if (s->renewals[is_apart].due_ns != 0 && s->renewals[is_apart].due_ns <= w->now_ns)
+                answer_renewal(s, is_apart);
         if (s->outbox.bytes > 0 && s->flow.sent_bytes >= s->turn_end_bytes)
             turns_wait(&w->turns, &s->turn);
+    }
     for (struct turn *turn; (turn = turns_next(&w->turns, w->now_ns)) != NULL;) {
         struct subscriber *s = container_of(turn, struct subscriber, turn);
         struct buffer bytes = BUFFER_INIT;

@@ -52,6 +52,12 @@ struct line_flow {
     bool is_gone;
 };
 
+/* A KeepAlive that waits until a majority has confirmed the leader. */
+struct line_renewal {
+    uint64_t stamp;
+    int64_t due_ns; /* 0: none waits */
+};
+
 struct subscriber {
     struct line_world *world; /* borrowed */
     uint32_t index;
@@ -63,6 +69,7 @@ struct subscriber {
     bool is_healthy;
 
     /* The leader's side of its stream. */
+    struct line_renewal renewals[2]; /* by is_apart */
     struct outbox outbox;
     struct turn turn;
     uint64_t counted_bytes, turn_end_bytes;

@@ -196,9 +196,10 @@ struct line *line_dial_carrier(struct model_member *from, struct model_member *t
 void line_release(struct line *l); /* accepts NULL */
 void line_close(struct line *l);
 struct model_call *call_open(struct line *l, enum call_kind kind, int forward);
-/* These two take `bytes` over, which may be NULL. */
+/* These three take `bytes` over, which may be NULL. */
 void call_send(struct model_call *c, struct blob *bytes);
 void call_reply(struct model_call *c, uint64_t term, struct blob *bytes);
+void call_reply_confirmed(struct model_call *c, struct blob *bytes); /* after a heartbeat's round */
 void call_greet(struct model_call *c);
 void call_end(struct model_call *c);  /* by the server */
 void call_drop(struct model_call *c); /* by the client; accepts NULL */

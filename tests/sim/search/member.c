@@ -31,7 +31,7 @@ static char *address_of(uint32_t member)
 
 /* ---- the leader ---- */
 
-static void reply(struct model_call *c, Coord__V1__Item item, uint64_t term)
+static struct blob *pack_item(const struct model_call *c, Coord__V1__Item item, uint64_t term)
 {
     Coord__V1__SessionReply m = COORD__V1__SESSION_REPLY__INIT;
     m.items = (Coord__V1__Item *[]){&item};
@@ -39,7 +39,12 @@ static void reply(struct model_call *c, Coord__V1__Item item, uint64_t term)
     m.term = term;
     if (term != 0 || item.kind_case == COORD__V1__ITEM__KIND_BEAT)
         m.sessions_count = c->line->fleet->sessions_count;
-    call_reply(c, 0, pack(&m.base));
+    return pack(&m.base);
+}
+
+static void reply(struct model_call *c, Coord__V1__Item item, uint64_t term)
+{
+    call_reply(c, 0, pack_item(c, item, term));
 }
 
 static void answer_begin(struct model_call *c, const Coord__V1__SessionRequest *request)
@@ -73,10 +78,7 @@ static void answer_beat(struct model_call *c, const Coord__V1__Beat *beat)
     m.n_answers = 1;
     m.sessions_count = c->line->fleet->sessions_count;
     c->line->fleet->renewals_count++;
-    if (c->kind == CALL_BEATS)
-        call_reply(c, 0, pack(&m.base));
-    else
-        reply(c, item, 0);
+    call_reply_confirmed(c, c->kind == CALL_BEATS ? pack(&m.base) : pack_item(c, item, 0));
 }
 
 static void answer_read(struct model_call *c, uint64_t seq)

@@ -311,6 +311,15 @@ void call_reply(struct model_call *c, uint64_t term, struct blob *bytes)
     send_down(c, DOWN_MESSAGE + term, bytes);
 }
 
+void call_reply_confirmed(struct model_call *c, struct blob *bytes)
+{
+    enum { HEARTBEAT_MS = 100 }; /* of a quiet cell */
+    struct fleet *f = c->line->fleet;
+    int64_t wait_ns = ms_to_ns(HEARTBEAT_MS) - f->now_ns % ms_to_ns(HEARTBEAT_MS);
+    fleet_after(f, wait_ns + (c->target != NULL ? 4 : 3) * delay_ns(f), on_down, c, DOWN_MESSAGE,
+                bytes);
+}
+
 void call_end(struct model_call *c)
 {
     send_down(c, DOWN_END, NULL);

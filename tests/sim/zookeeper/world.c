@@ -27,7 +27,7 @@ void zookeeper_adapt_swarm(struct swarm *w, uint64_t seed)
     if (often(&p, 50)) /* several slots under way, of which a failover may keep the later */
         w->pipeline_commands = 1;
     /* A stale leader may contradict what a client has seen, and its watches with it. */
-    w->distrusts_clocks |= w->wild_clocks;
+    w->trusts_clocks &= !w->wild_clocks;
 }
 
 void zookeeper_summarize(const uint64_t *counts)

@@ -94,9 +94,9 @@ void scenario_reads(struct cell *c, struct trace *t)
     cell_run(c, QUIET_MS);
     trace_begin(t);
     t->beats = true;
-    trace_say(t, "%d leads, and has its lease: it answers a read alone.", leader + 1);
+    trace_say(t, "%d leads. A read waits for a round that began after it came.", leader + 1);
     read(c, leader, COORD__V1__FRESHNESS__LEASE);
-    trace_say(t, "A read that trusts no clock waits for a round that began after it came.");
+    trace_say(t, "So does a quorum read, even if the leader trusts the clocks.");
     read(c, leader, COORD__V1__FRESHNESS__QUORUM);
     trace_say(t, "A read that may be stale is answered by any member.");
     read(c, other_than(leader, 1), COORD__V1__FRESHNESS__STALE);

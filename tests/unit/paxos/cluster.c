@@ -186,6 +186,7 @@ void cluster_start(struct cluster *c, int i)
 {
     struct machine *m = &c->machines[i];
     struct paxos_config config = {.members_count = (uint32_t)c->founders,
+                                  .trusts_clocks = true,
                                   .level = m->level,
                                   .level_oldest = m->level_oldest,
                                   .floor = m->floor,

@@ -64,6 +64,21 @@ static void test_leader__a_grant_for_a_forgotten_round_gives_no_lease(void)
     solo_end();
 }
 
+/* Near followers can confirm that many while the answer of a distant one is on its way. */
+static void test_leader__readers_rounds_do_not_make_it_forget_an_earlier_one(void)
+{
+    solo_lead(cluster_new(3));
+    solo_step((struct paxos_event){.kind = PAXOS_EVENT_ROUND});
+    struct message late = accepted(solo.chosen);
+
+    while (paxos_round(solo_core()) < late.round + 2 * LEADER_ROUNDS)
+        solo_step((struct paxos_event){.kind = PAXOS_EVENT_CONFIRM});
+    solo_say(PEER, late);
+    CU_ASSERT_TRUE(paxos_round_answered(solo_core(), late.round));
+    CU_ASSERT_FALSE(paxos_round_answered(solo_core(), late.round + 1));
+    solo_end();
+}
+
 static void test_leader__a_clock_that_falls_back_does_not_lengthen_the_lease(void)
 {
     solo_lead(cluster_new(3));
@@ -397,6 +412,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_leader__a_read_by_quorum_gets_a_round_of_its_own),
         TEST(test_leader__a_grant_for_a_forgotten_round_gives_no_lease),
+        TEST(test_leader__readers_rounds_do_not_make_it_forget_an_earlier_one),
         TEST(test_leader__a_clock_that_falls_back_does_not_lengthen_the_lease),
         TEST(test_leader__a_slot_that_it_has_not_proposed_yet_is_not_acknowledged),
         TEST(test_leader__neither_an_old_refusal_nor_a_prepare_ends_a_term_with_a_quorum),

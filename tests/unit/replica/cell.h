@@ -17,7 +17,8 @@ enum {
     CELL_TOLD_MAX = 64,
     CELL_SETTLE_MS = 1500,
     CELL_SESSION_TTL_MS = 2000,
-    CELL_BEAT_MS = 65, /* a KeepAlive may wait so long for the leader's lease */
+    CELL_BEAT_MS = 115,      /* a KeepAlive may wait so long for a heartbeat */
+    CELL_LEASE_BEAT_MS = 65, /* ... and so long with trusts_clocks */
 };
 
 struct cell_letter {
@@ -111,7 +112,7 @@ uint64_t cell_put(struct cell *c, int i, const char *path, const char *content);
 int cell_put_done(struct cell *c, int i, const char *path, const char *content);
 /* The status of the answer on such a stream, -1 if none came. */
 int cell_put_answer(struct cell *c, uint64_t stream);
-/* The content that a read under the lease answers, at once or within `ms`; "" if none
+/* The content that an ordinary read answers, at once or within `ms`; "" if none
  * came. Valid until the next call. */
 const char *cell_get(struct cell *c, int i, const char *path, int ms);
 /* Asks for the lock of this node, to wait in line if need be, or lets it go; and waits for

@@ -135,9 +135,11 @@ static void link_all(struct counted_cell *c)
 void counted_cell_init(struct counted_cell *c)
 {
     /* No checkpoint: it is made beside the requests, and would be counted with some.
-     * The whole lease is firm, because a KeepAlive would wait for a heartbeat otherwise. */
+     * The leader trusts its lease, all of which is firm, so that no request waits for a heartbeat.
+     */
     struct replica_config config = {.members_count = COUNTED_MEMBERS,
                                     .level = LEVEL_LATEST,
+                                    .trusts_clocks = true,
                                     .firm_ms = PAXOS_LEASE_MS_DEFAULT,
                                     .checkpoint_slots = UINT32_MAX,
                                     .checkpoint_bytes = UINT64_MAX};

@@ -10,7 +10,7 @@
 #include "tests/support/runner.h"
 #include "tests/unit/replica/cell.h"
 
-enum { SURE_MS = CACHE_LEASE_MS * 99 / 100, LARGE = PIPELINE_BYTES_MIN + 1 };
+enum { ROUND_MS = 3, SURE_MS = CACHE_LEASE_MS * 99 / 100, LARGE = PIPELINE_BYTES_MIN + 1 };
 
 /* Reads /b under a new cache lease: whether the answer may be kept. */
 static bool keep(struct cell *c, const struct cell_session *s)
@@ -34,6 +34,7 @@ static bool keep(struct cell *c, const struct cell_session *s)
     m.requests = requests;
     m.cache = &cache;
     cell_send(c, s->stream, &m.base);
+    cell_run(c, ROUND_MS);
     Coord__V1__SessionReply *reply = cell_replies(c, s->stream);
     for (size_t i = 0; i < reply->n_items; i++) {
         leased |= reply->items[i]->kind_case == COORD__V1__ITEM__KIND_CACHE_LEASE;
@@ -105,7 +106,7 @@ static void come_back(enum restart restart)
     while ((second = cell_leader(c)) == first)
         cell_run(c, 1);
     CU_ASSERT_EQUAL_FATAL(cell_attach(c, second, &reader), 0);
-    CU_ASSERT_EQUAL(cell_beat(c, second, &reader, 10, &status), 1);
+    CU_ASSERT_EQUAL(cell_beat(c, second, &reader, CELL_BEAT_MS, &status), 1);
     int64_t since_ns = c->now_ns;
     CU_ASSERT_TRUE_FATAL(keep(c, &reader));
     cell_run(c, 100);

@@ -35,7 +35,7 @@ static void test_case_02__a_deposed_leader_keeps_no_session_alive(void)
     cell_start_all(c);
     old = cell_leader(c);
     s = cell_session(c, old, 1);
-    CU_ASSERT_EQUAL(cell_beat(c, old, &s, 10, &status), 1);
+    CU_ASSERT_EQUAL(cell_beat(c, old, &s, CELL_BEAT_MS, &status), 1);
     CU_ASSERT_EQUAL(status, OK);
     c->members[old].cut = c->members[old].disk_stuck = true;
     cell_run(c, 1000);
@@ -50,9 +50,9 @@ static void live_on(struct cell *c, int at, const struct cell_session *s, int ms
     for (int t = 0; t < ms; t += BEAT_MS) {
         int status;
 
-        CU_ASSERT_EQUAL_FATAL(cell_beat(c, at, s, 100, &status), 1);
+        CU_ASSERT_EQUAL_FATAL(cell_beat(c, at, s, CELL_BEAT_MS, &status), 1);
         CU_ASSERT_EQUAL_FATAL(status, OK);
-        cell_run(c, BEAT_MS - 100);
+        cell_run(c, BEAT_MS - CELL_BEAT_MS);
     }
 }
 

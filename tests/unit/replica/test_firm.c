@@ -15,6 +15,7 @@ static struct cell *started(uint32_t lease_ms, uint32_t firm_ms)
 
     c->config.lease_ms = lease_ms;
     c->config.firm_ms = firm_ms;
+    c->config.trusts_clocks = true;
     cell_start_all(c);
     CU_ASSERT_EQUAL_FATAL(cell_put_done(c, cell_leader(c), "/a", "old"), OK);
     cell_run(c, SETTLE_MS);
@@ -97,7 +98,6 @@ static void test_firm__without_trust_in_clocks_an_idle_leader_is_replaced_at_onc
     int old, next;
 
     c->config.lease_ms = LEASE_MS;
-    c->config.distrusts_clocks = true;
     cell_start_all(c);
     old = cell_leader(c);
     CU_ASSERT_EQUAL(cell_put_done(c, old, "/a", "old"), OK);

@@ -268,11 +268,11 @@ static void test_admin__waiting_requests_are_bounded_and_end_with_the_leadership
     struct cell *c = led_by_the_first(LEVEL_LATEST);
     uint64_t first;
 
-    (void)cell_get(c, 0, "/a", CELL_BEAT_MS); /* under the lease the first is taken at once */
     first = c->last_stream + 1;
     for (uint64_t i = 0; i <= ADMIN_WAITING_MAX; i++)
         admin_send(c, 0, AUTO(100000 + i));
     CU_ASSERT_EQUAL(cell_put_answer(c, c->last_stream), COORD__V1__STATUS__THROTTLED);
+    cell_run(c, 2); /* a round confirms the leader, and it takes the first */
     cell_step(c, 0, &(struct replica_event){.kind = REPLICA_EVENT_STREAM_CLOSED, .stream = first});
     cell_step(c, 0,
               &(struct replica_event){.kind = REPLICA_EVENT_STREAM_CLOSED, .stream = first + 1});

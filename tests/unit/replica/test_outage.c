@@ -20,6 +20,7 @@ enum {
     OK = COORD__V1__STATUS__OK,
 };
 
+static bool is_default; /* else a cell that does not distrust the clocks trusts them */
 static struct cell *c;
 static int leader;
 static struct cell_session living, dead;
@@ -29,6 +30,7 @@ static void start_at(int delay_ms, uint32_t heartbeat_ms, bool distrusts_clocks)
     c = cell_new();
     c->config.lease_ms = LEASE_MS;
     c->config.heartbeat_ms = heartbeat_ms;
+    c->config.trusts_clocks = !distrusts_clocks && !is_default;
     c->config.distrusts_clocks = distrusts_clocks;
     cell_start_all(c);
     leader = cell_leader(c);
@@ -126,15 +128,14 @@ static void test_outage__so_do_both_without_trust_in_clocks(void)
     play(attach);
 }
 
-/* The first silence looks like a very long round trip. */
+/* The first silence is a very long round trip. */
 static void test_outage__so_does_one_in_a_second_silence(void)
 {
     start(SELDOM_MS, true);
-    pause_followers(true);
+    c->delay_ms = (SELDOM_MS - OFTEN_MS) / 2;
     beat();
-    cell_run(c, SELDOM_MS - OFTEN_MS);
-    pause_followers(false);
-    cell_run(c, NEAR_MS);
+    cell_run(c, SELDOM_MS - OFTEN_MS + NEAR_MS);
+    c->delay_ms = 0;
     play(beat);
 }
 
@@ -282,7 +283,7 @@ static void test_outage__answers_without_grants_do_not_end_the_wait(void)
     start(0, false);
     c->intercept = has_entries;
     (void)cell_put(c, leader, "/a", "1");
-    while (cell_beat(c, leader, &living, CELL_BEAT_MS, &status) == 1)
+    while (cell_beat(c, leader, &living, CELL_LEASE_BEAT_MS, &status) == 1)
         cell_run(c, TTL_MS / 3);
     hang_up();
     for (int t = 0; t < TTL_MS; t += 2 * OFTEN_MS) {
@@ -363,9 +364,23 @@ static void test_outage__a_cell_of_one_never_waits(void)
     bench_free(b);
 }
 
+static void test_outage__renewals_that_wait_for_a_heartbeats_round_fare_the_same(void)
+{
+    is_default = true;
+    test_outage__a_keepalive_that_waits_for_a_round_keeps_its_session();
+    test_outage__so_does_one_that_waits_for_a_heartbeat();
+    test_outage__so_does_one_that_waits_while_a_write_is_in_flight();
+    test_outage__so_does_an_attach();
+    test_outage__an_attach_that_waits_renews_at_once();
+    play_healthy(false, NEAR_MS);
+    play_healthy(false, FAR_MS);
+    is_default = false;
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_outage__renewals_that_wait_for_a_heartbeats_round_fare_the_same),
         TEST(test_outage__a_keepalive_that_waits_for_a_round_keeps_its_session),
         TEST(test_outage__so_does_one_that_waits_for_a_heartbeat),
         TEST(test_outage__so_does_one_that_waits_while_a_write_is_in_flight),

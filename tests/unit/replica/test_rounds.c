@@ -19,6 +19,7 @@ static struct cell *started(bool distrusts)
     struct cell *c = cell_new();
 
     c->config.lease_ms = LEASE_MS;
+    c->config.trusts_clocks = !distrusts;
     c->config.distrusts_clocks = distrusts;
     cell_start_all(c);
     return c;
@@ -63,6 +64,8 @@ static void test_rounds__without_trust_in_clocks_a_session_comes_back_with_a_rou
     cell_free(c);
 }
 
+static void send_watches(struct cell *c, const struct cell_session *s, int first, int end);
+
 static bool is_after_the_attach(struct cell *c, const struct cell_letter *l)
 {
     (void)l;
@@ -83,7 +86,7 @@ static void test_rounds__an_unwatch_that_cannot_wait_behind_an_attach_ends_the_s
     m.requests = &list;
     m.n_requests = 1;
     cell_send_attach(c, leader, &s);
-    cell_send(c, s.stream, &nothing.base); /* waits for the next round, which is lost */
+    send_watches(c, &s, 0, 1); /* waits for the next round, which is lost */
     c->intercept = is_after_the_attach;
     cell_run(c, 10);
     CU_ASSERT(c->streams[s.stream].out.length > 0);

@@ -85,7 +85,7 @@ static void adapt(struct swarm *w, struct prng *p, uint32_t liars)
         liars == 0 && w->dead_at_end == 0 && often(p, 40) ? between(p, 500, 3000) : 0;
     if (often(p, 50))
         w->log_keep_slots = spread(p, 3, 20);
-    w->wild_clocks = w->leap_every_ms = w->wall_jump_every_ms = 0;
+    w->wild_clocks = w->freezes = w->leap_every_ms = w->wall_jump_every_ms = 0;
     w->width_bytes_ms = w->client_width_bytes_ms = w->witness_ppm = w->age_days = 0;
     at_most(&w->clock_ppm, w->rate_ppm / 2);
     /* Once the faults end, a block must be decided within the leader's timeout. */
