@@ -7,7 +7,9 @@
 
 #include "tools/bench/bench.h"
 
-enum kind { WRITE, READ, FIRST_WRITES /* and the other slots read */ };
+enum kind { WRITE, READ, FIRST_WRITES /* and the other slots make stale reads */ };
+
+static const coord_read_options stale = {sizeof stale, COORD_STALE};
 
 struct slot {
     struct conn *conn;
@@ -65,6 +67,8 @@ static void begin(struct slot *slot)
                             slot);
     else if (slot->kind == WRITE)
         e = coord_set_async(s, path, value, VALUE_BYTES, NULL, CALL_MS, on_done, slot);
+    else if (options.stale)
+        e = coord_get_with_async(s, path, &stale, CALL_MS, on_done, slot);
     else
         e = coord_get_async(s, path, CALL_MS, on_done, slot);
     check(e, path);
@@ -135,7 +139,10 @@ static void once(enum kind kind, coord_session *s, const char *path)
     if (kind == WRITE) {
         check(coord_set(s, path, value, options.value_bytes, NULL, CALL_MS, NULL), path);
     } else {
-        check(coord_get(s, path, CALL_MS, &content, &length, NULL), path);
+        check(options.stale
+                  ? coord_get_with(s, path, &stale, CALL_MS, &content, &length, NULL, NULL)
+                  : coord_get(s, path, CALL_MS, &content, &length, NULL),
+              path);
         if (length != options.value_bytes)
             die("read %zu bytes", length);
         coord_free(content);
@@ -199,6 +206,7 @@ void write_throughput_100x1(void)
 
 void write_beside_readers(void)
 {
+    options.stale = true;
     many(FIRST_WRITES, READERS + 1, READERS + 1);
 }
 

@@ -19,7 +19,7 @@ static const struct workload {
     {"write-latency", write_latency, false, "1 connection, 2,000 writes one by one"},
     {"write-throughput-1000", write_throughput_1000, false, "10 connections, 100 writes each"},
     {"write-throughput-100x1", write_throughput_100x1, false, "100 connections, 1 write each"},
-    {"write-beside-readers", write_beside_readers, false, "1 writer beside 100 readers"},
+    {"write-beside-readers", write_beside_readers, false, "1 writer beside 100 stale readers"},
     {"write-keys", write_keys, true, "creates the 200,000 nodes that the next three need"},
     {"write-steady-3000", write_steady_3000, true, "3,000 writes a second, timed from when due"},
     {"write-steady-10000", write_steady_10000, true, "the same with 10,000"},
@@ -71,7 +71,8 @@ static void usage(FILE *out)
           out);
     for (size_t i = 0; i < sizeof workloads / sizeof workloads[0]; i++)
         fprintf(out, "  %-22s  %s\n", workloads[i].name, workloads[i].what);
-    fputs("\nOptions:\n"
+    fputs("  stale-read-...          like read-..., with stale reads\n"
+          "\nOptions:\n"
           "  --endpoints LIST  the servers; default $COORD_ENDPOINTS\n"
           "  --warmup S        seconds of load before measuring; default 7\n"
           "  --seconds S       how long a workload without a count runs; default 10\n"
@@ -171,7 +172,8 @@ int main(int argc, char **argv)
         usage(stderr);
         return 2;
     }
-    const struct workload *w = workload_of(argv[optind]);
+    options.stale = strncmp(argv[optind], "stale-read-", strlen("stale-read-")) == 0;
+    const struct workload *w = workload_of(argv[optind] + (options.stale ? strlen("stale-") : 0));
     if (options.clients == 0 || options.inflight < options.clients)
         die("--clients must be between 1 and --inflight");
     (void)signal(SIGPIPE, SIG_IGN);
@@ -192,7 +194,7 @@ int main(int argc, char **argv)
         w->run();
         progress_stop();
         servers_report_election();
-        report_end("coord", w->name, "leader");
+        report_end("coord", argv[optind], "leader");
     }
     servers_leave();
     return EXIT_SUCCESS;

@@ -66,6 +66,7 @@ struct bench_options {
     uint32_t repetition;
     bool details;
     bool witness; /* a holder that is killed has one */
+    bool stale;   /* reads may be stale */
 };
 extern struct bench_options options;
 uint32_t count_or(uint32_t defined);

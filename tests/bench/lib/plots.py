@@ -6,7 +6,7 @@ from rows import COMPARISON
 # As the eye tells them apart on a bright and on a dark ground.
 COLOURS = {"coord": "#0072b2", "etcd": "#d55e00", "zookeeper": "#009e73"}
 SPREADS = {"write-latency": "a write, one in flight",
-           "read-latency": "a read, one in flight; the peers' may be stale",
+           "read-latency": "a current read, one in flight",
            "lock-cycle": "acquire and release a free lock",
            "write-throughput-1000": "a write, 1,000 in flight"}
 SVG = 'set terminal svg size 720,420 background "#ffffff" font "sans-serif,13"'

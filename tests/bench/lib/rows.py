@@ -33,15 +33,14 @@ class Row:
     against: tuple[str, ...] = PEERS  # the better of them counts
     beside: str = RELEASE             # another cell, with a ratio of its own
     variant: str = ""    # the workload of libcoord's clients, if it is another
-    stale: bool = False  # the other clients make stale reads
+    stale: bool = False  # all clients make stale reads
 
     def entries(self, *services: str) -> list[Entry]:
         found = []
         for name in filter(None, services):
+            workload = f"stale-{self.workload}" if self.stale else self.workload
             if name in CELLS and name != RELAYED:
-                workload = self.variant or self.workload
-            else:
-                workload = f"stale-{self.workload}" if self.stale else self.workload
+                workload = self.variant or workload
             found += [Entry(name, workload, placement) for placement in
                       (LEADER if name in (*CELLS, REDIS) else WORKLOADS[workload].placements)]
         return found
@@ -61,9 +60,8 @@ def _main(label: str, workload: str, field: str, target: float, budget_s: float,
 
 
 def _reads(row: Row) -> list[Row]:
-    """Ours are always current. The target is against the peers' fastest reads."""
-    return [dataclasses.replace(row, stale=True),
-            Row("... if the peers' reads must be current", row.workload, row.field, beside="")]
+    """Current reads are compared with current ones, and stale reads with stale ones."""
+    return [row, Row("... stale reads", row.workload, row.field, beside="", stale=True)]
 
 
 def _all(rows: list[Row], **changes: Any) -> list[Row]:
@@ -101,11 +99,11 @@ COMPARISON = Table("comparison", [
     _main(*_WRITES, 7, 35),
     _main(*_WRITERS, 2.2, 35),
     _main("writes, 1,000 clients with 1 each", "write-throughput-1000x1", RATE, 1.7, 60),
-    *_reads(Row(*_READ, 0.6, turns=8)),
-    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0.7, 25)),
-    *_reads(Row(*_READS, 6, 14)),
-    *_reads(_main(*_READERS, 1.5, 35)),
-    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 1.2, 60)),
+    *_reads(Row(*_READ, 0.7, turns=8)),
+    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0, 25)),
+    *_reads(Row(*_READS, 12, 14)),
+    *_reads(_main(*_READERS, 2, 35)),
+    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 0, 60)),
     Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
     _main(*_LOCK, 0.5, 20),
     Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, 1.8, 15),
@@ -149,7 +147,7 @@ VARIANTS = Table("variants", [
 # etcd has no such row, because Go moves its work between threads.
 THREADS = Table("threads", _all([
     Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
-    Row("... for a read", "read-throughput-100x1", BUSIEST, stale=True),
+    Row("... for a read", "read-throughput-100x1", BUSIEST),
 ], against=(ZOOKEEPER,), beside="", budget_s=0))
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),
@@ -157,8 +155,8 @@ TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*
                         ours=OURS_TLS, against=(ETCD_TLS,), beside=OURS))
 
 RELAYS = Table("zookeeper", _all([
-    *_all([Row(*_READ, 0.8, stale=True), Row(*_WRITE, 0.9), Row(*_READS, 3, stale=True),
-           Row(*_WRITES, 3), Row(*_READERS, 1, stale=True), Row(*_WRITERS, 1), Row(*_LOCK, 1),
+    *_all([Row(*_READ, 0.8), Row(*_WRITE, 0.9), Row(*_READS, 3),
+           Row(*_WRITES, 3), Row(*_READERS, 1), Row(*_WRITERS, 1), Row(*_LOCK, 1),
            Row(*_WATCHES, 1), Row(*_KILL, 1, 24)], beside=OURS),
     Row("read and write in turn, 100 in flight on one connection", "mixed-throughput", RATE, 1, beside=""),
 ], ours=RELAYED, against=(ZOOKEEPER,)))

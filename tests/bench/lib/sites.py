@@ -188,7 +188,7 @@ class PlacedPeer(Placed, Peer):
 
     def generator(self, workload: str, large: bool) -> list[str]:
         """etcd-frames has only small reads and writes."""
-        frames = self.name == ETCD and workload.startswith("write-") and not large
+        frames = self.name == ETCD and workload.startswith(("write-", "read-")) and not large
         in_go = self.name == ETCD and not frames
         return [f"{self.options.peers_bin}/{'etcd-frames' if frames else self.name + '-load'}",
                 "--endpoints", self.endpoints, "--pids", self.folder, "--restart", self.restart(),
