@@ -75,6 +75,24 @@ class Values(unittest.TestCase):
             with self.subTest(values):
                 self.assertEqual(re.findall(r"(?m)^tls = (.*)", rendered(CHART, values)[0]), [mode])
 
+    def test_the_pods_found_no_cell_unless_they_are_told_to(self):
+        for value, founding in ("a=b", "never"), ("founding=", "never"), ("founding=empty", "empty"):
+            with self.subTest(value):
+                settings, _ = rendered(CHART, "tls.mode=off", value)
+                self.assertEqual(re.findall(r"(?m)^founding = (.*)", settings), [founding])
+
+    def test_the_value_of_the_pause_never_makes_a_ready_pod_unavailable(self):
+        for value, pauses in ("minReadySeconds=65", ["65"]), ("minReadySeconds=0", []), ("replicas=1", []):
+            with self.subTest(value):
+                text = template(CHART, ["tls.mode=off", value]).stdout
+                self.assertEqual(re.findall(r"(?m)^ *minReadySeconds: (.*)", text), ["0"])
+                self.assertEqual(re.findall(r'sleep, "(\d+)"', text), pauses)
+
+    def test_an_image_that_cannot_pause_is_refused(self):
+        self.assertIn("Set a newer tag", template(CHART, ["tls.mode=off,image.tag=0.12.0"]).stderr)
+        for tag in "0.13.0", "0.120.1", "10.2.0", "latest":
+            self.assertEqual(template(CHART, [f"tls.mode=off,image.tag={tag}"]).returncode, 0)
+
 
 class Pods(unittest.TestCase):
     def setUp(self):

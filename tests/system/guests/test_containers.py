@@ -154,12 +154,12 @@ class Containers(unittest.TestCase):
 
     def test_a_pod_with_tls_keeps_its_data_through_a_rollout_under_a_kubelet(self):
         self.make_cluster()
-        *certificates, install, found, put = commands("Install")
+        *certificates, install, wait, found, put = commands("Install")
         for line in (
             *certificates,
             f"{install} --set replicas=1,spread=ScheduleAnyway,settings.lease_ms=2000",
             "kubectl wait pod/coord-0 --for=create",
-            "kubectl wait pod/coord-0 --for=jsonpath={.status.phase}=Running --timeout 10m",
+            wait,
             found,
             put,
             *commands("Admit a client"),

@@ -42,7 +42,8 @@ class Pod:
         self.container = self.spec["containers"][0]
         self.number = node.wanted_numbers.pop(self.name, None) or next(node.numbers)
         self.address, self.began = f"10.0.0.{self.number}", time.monotonic()
-        self.ready, self.has_started, self.failures = None, False, 0
+        self.ready, self.has_started, self.was_running, self.failures = None, False, False, 0
+        self.passed_at = None  # its last readiness probe that succeeded
         self.log = node.folder / f"{self.name}.log"
         root, wire = node.images[self.container["image"]], f"pod{self.uid[:8]}"
         outside = f"/proc/{os.getpid()}/ns/net"
@@ -54,6 +55,7 @@ class Pod:
         rights = self.spec["securityContext"]
         self.environment = ["env", "-i", "PATH=/usr/sbin:/usr/bin", *(f"{e['name']}={e['value']}" for e in self.container["env"])]
         self.user = rights["runAsUser"], rights["runAsGroup"]
+        chroot = [*self.environment, "chroot", "--userspec=%d:%d" % self.user, f"--groups={rights['fsGroup']}", root]
         steps = [["hostname", self.name], ["ip", "link", "set", "lo", "up"],
                  ["ip", "link", "add", "eth0", "address", f"02:00:00:00:00:{self.number:02x}", "up", "type", "veth",
                   "peer", "name", wire, "netns", outside],
@@ -65,8 +67,8 @@ class Pod:
                  ["mount", "-t", "proc", "proc", f"{root}/proc"], ["mount", "-t", "tmpfs", "dev", f"{root}/dev"],
                  ["cp", "-a", "/dev/null", "/dev/urandom", f"{root}/dev"],
                  *(["mount", "--bind", "-o", mode, source, target] for source, target, mode in mounts),
-                 ["exec", *self.environment, "chroot", "--userspec=%d:%d" % self.user, f"--groups={rights['fsGroup']}",
-                  root, *node.command_of(self)]]
+                 *([*chroot, *first["command"]] for first in self.spec.get("initContainers", ())),
+                 ["exec", *chroot, *node.command_of(self)]]
         with open(self.log, "a") as log:
             self.process = cell.spawn(["unshare", "--net", "--mount", "--uts", "--pid", "--kill-child", "sh", "-ec",
                                        "\n".join(shlex.join(map(str, step)) for step in steps)], stdout=log, stderr=log)
@@ -90,16 +92,19 @@ class Pod:
         self.has_started = self.has_started or self.passes("startup")
         self.failures = self.failures + 1 if self.has_started and not self.passes("liveness") else 0
         assert self.failures * TURN_S < self.container["livenessProbe"]["periodSeconds"], f"{self.name} is not live"
-        ready = self.has_started and self.passes("readiness")
+        if self.has_started and self.passes("readiness"):
+            self.passed_at = time.monotonic()
+        rule = self.container["readinessProbe"]
+        ready = self.passed_at is not None and time.monotonic() < self.passed_at + rule["periodSeconds"] * rule["failureThreshold"]
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        if ready != self.ready and self.node.cluster.ask("PATCH", f"/pods/{self.name}/status", {
+        if (ready, self.has_started) != (self.ready, self.was_running) and self.node.cluster.ask("PATCH", f"/pods/{self.name}/status", {
                 "metadata": {"uid": self.uid},
-                "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]}}):
-            self.ready = ready
+                "status": {"phase": "Running" if self.has_started else "Pending", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]}}):
+            self.ready, self.was_running = ready, self.has_started
 
     def stop(self, how=signal.SIGTERM):
         for pid in cell.processes.children(self.process.pid) if self.process.poll() is None else ():
-            os.kill(pid, how)
+            os.kill(pid, how if self.has_started else signal.SIGKILL)  # an init container ignores TERM
         self.process.wait(self.spec["terminationGracePeriodSeconds"])
 
 

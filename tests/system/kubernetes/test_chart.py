@@ -75,6 +75,8 @@ class Plays(unittest.TestCase):
         if found := re.match(r"kubectl exec (?:-i )?(\S+) --", line):
             self.until(lambda: found[1] in self.node.pods and self.node.pods[found[1]].has_started, "the pod runs")
             line = shlex.join(self.node.pods[found[1]].inside()) + line[found.end():]
+        if found := re.match(r"kubectl wait pod/(\S+)", line):  # a person is slower than the controller
+            self.until(lambda: found[1] in self.cluster.all("pods"), "the pod exists")
         if line.startswith(("helm install", "helm upgrade")) and not self.cache_s:
             line += " --set minReadySeconds=0"  # nothing is cached, so the pause would only cost time
         return must(["sh", "-ec", line], WAIT_S + 10 * self.cache_s)
@@ -140,7 +142,8 @@ class Plays(unittest.TestCase):
 
     def test_only_a_number_changes_the_pause_between_pods(self):
         for given, seconds in ("null", 35), ('""', 35), ("0", 0), ("65", 65), ('"65"', 65):
-            self.assertIn(f"minReadySeconds: {seconds}\n", self.sh(f"helm template {CHART} {OPEN} --set-json 'minReadySeconds={given}'"))
+            text = self.sh(f"helm template {CHART} {OPEN} --set-json 'minReadySeconds={given}'")
+            self.assertEqual(re.findall(r'sleep, "(\d+)"', text), [str(seconds)] if seconds else [])
 
     def test_the_manuals_pods_pass_the_level_restricted(self):
         self.sh("kubectl label namespace default pod-security.kubernetes.io/warn=restricted")
@@ -151,7 +154,7 @@ class Plays(unittest.TestCase):
             must("kubectl apply --dry-run=server --validate=strict --warnings-as-errors -f -".split(), input=text)
 
     def start_jobs(self, replicas, values=""):
-        self.names = {"=5": f"={replicas}", "4 3 2 1 0": " ".join(map(str, reversed(range(replicas))))}
+        self.names = {"=5": f"={replicas}"}
         self.follow("Install", f"--set replicas={replicas}{values}")
         self.settle(replicas)
         self.node.names_late_s = 2  # the others look a stopped pod up before it has its new address
@@ -189,10 +192,14 @@ class Plays(unittest.TestCase):
                 return
         self.fail("the cache does no harm, so the other rollouts prove nothing")
 
-    def test_restarts_by_hand_under_cached_dns_end_no_job(self):
+    def test_evictions_under_cached_dns_end_no_job(self):
         ended = self.start_jobs(3)
-        self.follow("Before Kubernetes 1.34")
-        self.assertEqual(({pod.container["image"] for pod in self.node.pods.values()}, ended()), ({f"{IMAGE}:NEW"}, []))
+        for name, pod in sorted(self.node.pods.items(), reverse=True):
+            eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+            cell.until(lambda: self.cluster.ask("POST", f"/pods/{name}/eviction", eviction), 10 * DNS_CACHE_S, "the budget allows it")
+            self.until(lambda: self.node.pods.get(name, pod).uid != pod.uid, "the pod is replaced")
+        self.follow("Drains")
+        self.assertEqual(ended(), [])
 
     def test_a_lock_is_held_through_a_secured_cells_life(self):
         self.node.names_late_s = 3
@@ -250,10 +257,11 @@ class Plays(unittest.TestCase):
     def founding(self):
         return re.search(r"founding = (\w+)", self.cluster.all("configmaps")["coord"]["data"]["coordd.conf"])[1]
 
-    def test_a_corrected_installation_founds_the_cell_and_a_rollback_cannot(self):
+    def test_a_corrected_installation_waits_for_its_founding_and_so_does_a_rollback(self):
         self.sh(f"helm install coord {CHART} {OPEN} --set replicas=3,settings.wait=2s")
         self.until(lambda: len(self.cluster.all("pods")) == 3, "three pods wait for a missing image")
-        self.upgrade(f"image.repository={IMAGE} --wait")
+        self.upgrade(f"image.repository={IMAGE}")
+        self.sh("kubectl exec coord-0 -- coordctl found --no-wait --deadline 30s")
         self.hold()
         for command in f"upgrade coord {CHART} --reuse-values", "rollback coord 2", f"upgrade coord {CHART} --reuse-values":
             self.sh(f"helm {command}")

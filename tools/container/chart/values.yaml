@@ -6,9 +6,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# What happens when all volumes are empty: empty, backup or never.
-# The default is empty until a `helm upgrade` finds a ready pod, and never from then on.
-founding: ""
+# What the pods start from when all volumes are empty: never (they wait for `coordctl found`), backup or empty.
+founding: never
 # 32 hexadecimal digits. The default comes from the namespace and the name of the objects.
 cell: ""
 # Further lines of coordd.conf, such as `lease_ms: 1000`.
@@ -44,7 +43,7 @@ podSecurityContext: {}
 # fullnameOverride, RELEASE, or RELEASE-coord as a dependency. Never change it: another name gets empty volumes.
 objectName: ""
 fullnameOverride: ""
-# A rolling update waits this long after each pod. It must exceed the time for which DNS caches keep a pod's old address.
+# A new pod waits this long before its server starts. It must exceed the time for which DNS caches keep the old pod's address.
 minReadySeconds: 35
 upgradeUnready: false  # let an upgrade restart pods while another is not ready
 clusterDomain: cluster.local

@@ -75,7 +75,7 @@ labels:
 {{- end }}
 
 {{- define "coord.founding" -}}
-{{ .Values.founding | default (ternary "never" "empty" (empty (include "coord.isNew" .))) }}
+{{ .Values.founding | default "never" }}
 {{- end }}
 
 {{/* With fewer nodes, a pod waits. An installation that already runs on fewer must go on running.
@@ -95,9 +95,16 @@ labels:
 {{- .Values.minNodes | default (ternary 1 3 $mayBeFewer) }}
 {{- end }}
 
-{{/* CoreDNS caches an address for 30 s. Unlike the other empty values, 0 does not mean the default. */}}
-{{- define "coord.minReadySeconds" -}}
-{{ .Values.minReadySeconds | default (ternary 0 35 (eq (toString .Values.minReadySeconds) "0")) | int }}
+{{/* CoreDNS caches an address for 30 s. Unlike the other empty values, 0 does not mean the default.
+     A single pod has no peers, and its pause would be an outage. */}}
+{{- define "coord.pauseSeconds" -}}
+{{- $seconds := .Values.minReadySeconds | default (ternary 0 35 (eq (toString .Values.minReadySeconds) "0")) | int }}
+{{- if and $seconds (gt (int .Values.replicas) 1) }}
+{{- if regexMatch ":0[.]([0-9]|1[0-2])[.][0-9]+$" (include "coord.image" .) }}
+{{- fail "image.tag: images before 0.13.0 lack the program with which this chart paces restarts. Set a newer tag, or use that release's chart" }}
+{{- end }}
+{{- $seconds }}
+{{- end }}
 {{- end }}
 
 {{/* The servers' setting tls. YAML reads an unquoted `off` as false. */}}

@@ -32,6 +32,16 @@ spec:
         matchLabels:
           {{- include "coord.selector" $ | nindent 10 }}
     {{- end }}
+  {{- $confined := dict "readOnlyRootFilesystem" true "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) }}
+  {{- with include "coord.pauseSeconds" . }}
+  initContainers:
+    - name: pause  # until DNS caches have this pod's new address
+      image: {{ include "coord.image" $ | quote }}
+      imagePullPolicy: {{ $.Values.image.pullPolicy }}
+      command: [sleep, {{ quote . }}]
+      resources: {{ toJson $.Values.resources }}
+      securityContext: {{ toJson $confined }}
+  {{- end }}
   containers:
     - name: coordd
       image: {{ include "coord.image" . | quote }}
@@ -59,12 +69,11 @@ spec:
         httpGet: {path: /readyz, port: metrics}
         periodSeconds: 2
         timeoutSeconds: 7
-        failureThreshold: 2
+        # All pods fail this probe while the cell has no leader, and from Kubernetes 1.37 on an update deletes
+        # at once all old pods that are not ready. So a pod stays ready through an outage of a minute.
+        failureThreshold: 30
       resources: {{ toJson .Values.resources }}
-      securityContext:
-        readOnlyRootFilesystem: true
-        allowPrivilegeEscalation: false
-        capabilities: {drop: [ALL]}
+      securityContext: {{ toJson $confined }}
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:
         - {name: data, mountPath: /var/lib/coord}

@@ -22,7 +22,9 @@ spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "coord.name" . }}-members
   podManagementPolicy: Parallel  # no pod is ready alone
-  minReadySeconds: {{ include "coord.minReadySeconds" . }}
+  # From Kubernetes 1.37 on, an update deletes at once all old pods that have been ready for less than this.
+  # The container `pause` paces the restarts instead.
+  minReadySeconds: 0
   selector:
     matchLabels:
       {{- include "coord.selector" . | nindent 6 }}

@@ -26,25 +26,3 @@ data:
     members = {{ join "," $members }}
     founding = {{ include "coord.founding" . }}
     {{- include "coord.settings" . | trim | nindent 4 }}
-{{- /* The lookup is empty for tools that only render the chart. They run no rollback hooks. */}}
-{{- if and (not .Values.founding) (include "coord.isNew" .) (lookup "v1" "ConfigMap" .Release.Namespace "") }}
----
-# Takes the place of the settings above after a rollback to this revision.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ include "coord.name" . | quote }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "coord.labels" (list . (dict "app.kubernetes.io/managed-by" "Helm")) | nindent 4 }}
-  annotations:
-    coord/chart: {{ .Template.BasePath | quote }}
-    helm.sh/hook: post-rollback
-    meta.helm.sh/release-name: {{ .Release.Name | quote }}
-    meta.helm.sh/release-namespace: {{ .Release.Namespace | quote }}
-data:
-  coordd.conf: |
-    members = {{ join "," $members }}
-    founding = never
-    {{- include "coord.settings" . | trim | nindent 4 }}
-{{- end }}
