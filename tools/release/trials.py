@@ -229,7 +229,7 @@ def chart(release: Release, folder: pathlib.Path) -> None:
     import yaml  # it may have been installed since this program started
 
     archive, port = one(release.files, "coord-[0-9]*.tgz"), _free_ports(2)
-    values, tls = ("--set", "replicas=1,settings.wait=2s,tls.secret=coord-tls"), folder / "certs/member-1"
+    values, tls = ("--set", "replicas=1,tls.secret=coord-tls"), folder / "certs/member-1"
     run(_venv(release) / "coordctl", "cert", "new", tls.parent, "--members", 1)
     run(release.helm, "lint", "--strict", archive, *values, cwd=folder)
     run(release.helm, "template", "coord", archive, *values, "--output-dir", folder, cwd=folder)
@@ -241,7 +241,9 @@ def chart(release: Release, folder: pathlib.Path) -> None:
     (folder / "coordd.conf").write_text(re.sub(r"[\w.-]+:7480\b", f"127.0.0.1:{port + 1}", settings), "utf-8")
     program, *words = (re.sub("^/(var/lib|etc)/coord", lambda _: str(folder), word) for word in container["command"])
     with _server(folder, " started ", _venv(release) / program, *words, "--seat", 1):  # a pod knows it from its host name
-        _expect(GRANTED, folder, _venv(release) / "coordctl", "--deadline", f"{READY_S}s", *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
+        coordctl = _venv(release) / "coordctl", "--deadline", f"{READY_S}s"
+        run(*coordctl, "found", "--no-wait", COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
+        _expect(GRANTED, folder, *coordctl, *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
 
 
 def site(release: Release, folder: pathlib.Path) -> None:
