@@ -35,6 +35,11 @@ def run(arguments, seconds, **options):
     return done.stdout
 
 
+def no_wait(coordd: str) -> list[str]:
+    """The options with which a cell from this program's `init` serves at once. An earlier release has none."""
+    return ["--no-wait"] if "--no-wait" in run([coordd, "help", "init"], STOP_S) else []
+
+
 # ---- processes ----
 
 def is_ours(pid, folder):

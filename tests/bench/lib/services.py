@@ -16,7 +16,7 @@ import distance
 import health
 import installed
 import tls
-from machine import STOP_S, await_ends, cpu_s, disk_bytes, pids_in, rss_kib, run, threads_cpu_ns
+from machine import STOP_S, await_ends, cpu_s, disk_bytes, no_wait, pids_in, rss_kib, run, threads_cpu_ns
 from workloads import (BYZANTINE, CELLS, COLD_START, ETCD_TLS, IDLE, KEYS, OURS_TLS, RELAYED, RELEASE,
                        Workload)
 
@@ -143,7 +143,7 @@ class Coord(Service):
         os.makedirs(self.folder)
         for i in range(1, len(self.ports) + 1):
             run([self._binary("coordd"), "init", "--dir", f"{self.folder}/{i}", "--id", str(i),
-                 "--cell", CELL, "--members", members, *kind], READY_S)
+                 "--cell", CELL, "--members", members, *kind, *no_wait(self._binary("coordd"))], READY_S)
         if self.name in (OURS_TLS, BYZANTINE):
             self.user = tls.for_coord(self._binary("coordctl"), f"{self.folder}/certs",
                                       [f"{self.folder}/{i + 1}" for i in range(len(self.ports))], *kind)

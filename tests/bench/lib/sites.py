@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 import distance
 import prepare
-from machine import run
+from machine import no_wait, run
 from services import CELL, CLUSTER, LOAD_S, MEMBERS, READY_S, Peer, Service, generator_of
 from workloads import ETCD, OURS
 
@@ -133,7 +133,7 @@ class PlacedCoord(Placed):
         os.makedirs(self.folder)
         for number, place in enumerate(self.places, 1):
             folder = f"{self.folder}/{number}"
-            run([coordd, "init", "--dir", folder, "--id", str(number), "--cell", CELL, "--members", members], READY_S)
+            run([coordd, "init", "--dir", folder, "--id", str(number), "--cell", CELL, "--members", members, *no_wait(coordd)], READY_S)
             with open(f"{folder}.sh", "w", encoding="utf-8") as file:
                 file.write(f"cd {shlex.quote(self.folder)} || exit 1\n"
                            f"setsid {shlex.join([*place['server'], coordd, 'serve', '--dir', folder, '--tls', 'off', *self.settings])} "

@@ -44,7 +44,9 @@ class RoundTrips(unittest.TestCase):
         fill(self.cell, (f"/wide/é{number:05}" for number in range(20000)))
         self.assertEqual(self.run_within(120, "export", "/wide").count("\n"), 20001)
         for typed, count in ("é1999", 10), ("é19999", 1), ("ê", 0):
-            offered = self.run_within(45 if count == 0 else 15, "__complete", "get", "--deadline", "60s", "/wide/" + typed)
+            offered = self.run_within(
+                45 if count == 0 else 15, "__complete", "get", "--deadline", "60s", "/wide/" + typed
+            )
             self.assertEqual(offered.count("/wide/"), count)
 
     def test_a_template_with_many_lists(self):
@@ -91,12 +93,17 @@ class Memory(unittest.TestCase):
     def test_an_endless_or_absurd_import_is_refused_under_a_cap(self):
         own = self.enterContext(cell.Cell(1, options=cell.STEADY))
         numbers = "{ printf '%s'; yes 1, | tr -d '\\n' | head -c 40000000; echo '1%s'; }"
-        for source, cap_mib, words in (("yes", 1500, "the limit is 629145600 bytes"),
-                                       (numbers % ("[", "]"), 1000, "expected an object"),
-                                       (numbers % ("[[", "]]"), 1200, "limit of 8 MiB"),
-                                       (numbers % ('{"path":[', "]}"), 1200, "limit of 8 MiB")):
+        for source, cap_mib, words in (
+            ("yes", 1500, "the limit is 629145600 bytes"),
+            (numbers % ("[", "]"), 1000, "expected an object"),
+            (numbers % ("[[", "]]"), 1200, "limit of 8 MiB"),
+            (numbers % ('{"path":[', "]}"), 1200, "limit of 8 MiB"),
+        ):
             for command in "import -", "diff -r /t -":
-                done = cell.run(["sh", "-c", f'{source} | prlimit --data={cap_mib << 20} "$0" {command}', cell.COORDCTL], env=own.environment())
+                done = cell.run(
+                    ["sh", "-c", f'{source} | prlimit --data={cap_mib << 20} "$0" {command}', cell.COORDCTL],
+                    env=own.environment(),
+                )
                 self.assertIn(done.returncode, (1, 2), (source, done.stderr))
                 self.assertIn(words, done.stderr)
 
@@ -107,8 +114,10 @@ class Files(unittest.TestCase):
         folder = pathlib.Path(own.top, "folder")
         fill(own, (f"/t/{number % 10}/{number}" for number in range(1000)))
         with own.begin("watch", "--render", str(folder), "-r", "/t") as watch:
+
             def reads():
                 return int(re.search(r"syscr: (\d+)", pathlib.Path(f"/proc/{watch.process.pid}/io").read_text())[1])
+
             watch.line(0)
             before = reads()
             own.ok("put", "/t/0/0", "w")

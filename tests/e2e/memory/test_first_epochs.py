@@ -16,8 +16,24 @@ class Init(unittest.TestCase):
         c.kill_all()
         for server in c.servers:
             shutil.rmtree(server.directory)
-            cell.run([cell.COORDD, "init", "--dir", server.directory, "--id", str(server.id), "--cell", c.cell_id,
-                      "--name", c.name, "--members", c.members, *options], check=True)
+            cell.run(
+                [
+                    cell.COORDD,
+                    "init",
+                    "--dir",
+                    server.directory,
+                    "--id",
+                    str(server.id),
+                    "--cell",
+                    c.cell_id,
+                    "--name",
+                    c.name,
+                    "--members",
+                    c.members,
+                    *options,
+                ],
+                check=True,
+            )
 
     def test_tokens_rise_and_old_sequencers_are_stale(self):
         c = self.enterContext(cell.Cell(3))
@@ -33,7 +49,9 @@ class Init(unittest.TestCase):
         for _ in range(2):
             for server in c.servers:
                 server.start()
-            cell.until(lambda: "for the leases of the earlier epoch" in c.ctl("status").stdout, cell.READY_S, "the cell waits")
+            cell.until(
+                lambda: "for the leases of the earlier epoch" in c.ctl("status").stdout, cell.READY_S, "the cell waits"
+            )
             for words in ("lock", "--try", "/fenced", "--", "true"), ("put", "/a", "1"), ("get", "/"):
                 done = c.ctl("--deadline", "1s", *words)
                 self.assertEqual(done.returncode, 69, done.stderr)
@@ -47,8 +65,20 @@ class Init(unittest.TestCase):
         c.ok("backup", f"{c.top}/backup")
         server.stop()
         shutil.rmtree(server.directory)
-        done = cell.run([cell.COORDD, "restore", "--first", "--no-wait", "--dir", server.directory, "--address", server.address,
-                         f"{c.top}/backup"], check=True)
+        done = cell.run(
+            [
+                cell.COORDD,
+                "restore",
+                "--first",
+                "--no-wait",
+                "--dir",
+                server.directory,
+                "--address",
+                server.address,
+                f"{c.top}/backup",
+            ],
+            check=True,
+        )
         self.assertNotIn("leaps", done.stdout)
         c.start()
         self.assertGreater(token(c), before)
@@ -65,7 +95,9 @@ class Init(unittest.TestCase):
         started_ms = time.time() * 1000
         for server in c.servers:
             c.launch(server)
-        after = c.ok("--deadline", "60s", "lock", "/fenced", "--", "sh", "-c", "echo $COORD_LOCK_TOKEN; date +%s%3N").split()
+        after = c.ok(
+            "--deadline", "60s", "lock", "/fenced", "--", "sh", "-c", "echo $COORD_LOCK_TOKEN; date +%s%3N"
+        ).split()
         self.assertGreater(int(after[0]), int(before.split(":")[3]))
         self.assertGreater(int(after[1]), started_ms + 5000)
         self.assertIn("earlier epoch", c.ctl("check", before).stderr)
@@ -89,7 +121,9 @@ class Seats(unittest.TestCase):
 
     def test_a_cell_that_founds_itself_grants_no_lease_above_its_wait(self):
         c = self.enterContext(MemoryCell(1, options=("--wait", "4s")))
-        self.assertEqual([self.lease_ms(c, *ttl) for ttl in ((), ("--ttl", "60s"), ("--ttl", "3s"))], [4000, 4000, 3000])
+        self.assertEqual(
+            [self.lease_ms(c, *ttl) for ttl in ((), ("--ttl", "60s"), ("--ttl", "3s"))], [4000, 4000, 3000]
+        )
         relays.init(c)
         with relays.Relay(c) as relay, jute.Client(relay.port, 30000) as client:
             self.assertEqual(client.timeout_ms, 4000)

@@ -35,13 +35,16 @@ class Distance(contextlib.ExitStack):
 
         def note_answer(trip: int) -> None:
             self.reached = max(self.reached, trip)
+
         with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as far:
             answers = threading.Thread(target=self.carry, args=[far, near, lambda: asked, note_answer], daemon=True)
             answers.start()
             self.carry(near, far, lambda: self.reached + 1, note_request)
             answers.join()
 
-    def carry(self, source: socket.socket, sink: socket.socket, trip: Callable[[], int], note: Callable[[int], None]) -> None:
+    def carry(
+        self, source: socket.socket, sink: socket.socket, trip: Callable[[], int], note: Callable[[int], None]
+    ) -> None:
         under_way: queue.SimpleQueue[tuple[float, int, bytes]] = queue.SimpleQueue()
 
         def deliver() -> None:
@@ -51,6 +54,7 @@ class Distance(contextlib.ExitStack):
                     note(piece[1])
                     sink.sendall(piece[2])
                 sink.shutdown(socket.SHUT_WR)
+
         sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         delivery = threading.Thread(target=deliver, daemon=True)
         delivery.start()

@@ -104,8 +104,10 @@ static void test_backup__verify_checks_the_state_behind_right_checksums(void)
         begin();
         write_backup(error);
         CU_ASSERT_EQUAL(try_open(), STORE_OK);
-        CU_ASSERT_EQUAL(verify_run(folder.partial, false),
-                        error == NO_ERROR ? 0 : COORDD_EXIT_CORRUPT);
+        CU_ASSERT_EQUAL(verify_run(folder.partial, false), error == NO_ERROR ? 0
+                                                           : error == LATER_LEVEL
+                                                               ? COORDD_EXIT_FOREIGN
+                                                               : COORDD_EXIT_CORRUPT);
         end();
     }
 }

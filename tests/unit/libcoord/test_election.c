@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "libcoord/src/inner.h"
 #include "tests/support/runner.h"
 #include "tests/unit/libcoord/clients.h"
 #include "tests/unit/libcoord/leaders.h"
@@ -333,6 +334,7 @@ static void test_election__an_observer_that_fell_behind_is_told_so_and_told_the_
     coord_observer *o = NULL;
     coord_election *e = NULL;
     begin(&client, sessions, "/behind", &o);
+    client->dispatch.spare_bytes = WATCH_SPARE_BYTES_MAX; /* as if other watches used it */
     atomic_store(&told.held_up, true);
     uint64_t last = 0;
     coord_client *other = open_client(&cell); /* whose callbacks are not held up */
