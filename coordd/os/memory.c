@@ -47,20 +47,21 @@ static uint64_t of_machine(const char *root)
     return kib * 1024;
 }
 
-/* Returns the lowest limit of the control group and its ancestors. It shortens `group` in place on
- * the way up. In a container, `group` may be the host's path, which does not exist there. The root
- * of the mount then has the container's limit. */
-static uint64_t of_group(const char *root, const char *mount, const char *name, char *group)
+/* Returns the lowest limit of the control group and its ancestors. In a container, `group` may be
+ * the host's path, which does not exist there. The root of the mount then has the container's
+ * limit. */
+static uint64_t of_group(const char *root, const char *mount, const char *name, const char *group)
 {
     uint64_t bytes = 0;
-    for (;;) {
+    for (size_t length = strlen(group);;) {
         char path[2 * PATH_MAX + 64];
-        (void)snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%s/%s", root, mount, group, name);
+        (void)snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%.*s/%s", root, mount, (int)length,
+                       group, name);
         bytes = least(bytes, number_in(path));
-        char *slash = strrchr(group, '/');
+        const char *slash = memrchr(group, '/', length);
         if (slash == NULL)
             return bytes;
-        *slash = '\0';
+        length = (size_t)(slash - group);
     }
 }
 
@@ -82,8 +83,9 @@ static uint64_t of_groups(const char *root)
             continue;
         *group++ = '\0';
         controllers++;
-        if (controllers[0] == '\0')
-            bytes = least(bytes, of_group(root, "", "memory.max", group));
+        if (controllers[0] == '\0') /* above memory.high, the kernel stalls the process */
+            bytes = least(bytes, least(of_group(root, "", "memory.max", group),
+                                       of_group(root, "", "memory.high", group)));
         else if (strcmp(controllers, "memory") == 0)
             bytes = least(bytes, of_group(root, "/memory", "memory.limit_in_bytes", group));
     }

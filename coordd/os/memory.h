@@ -5,9 +5,9 @@
 #include <stdint.h>
 
 /* Returns the machine's memory, or a lower limit of the process's control group, of a group above
- * it, or of its own resource limits. Containers and systemd's MemoryMax limit a control group.
- * `root` is the folder that has /proc and /sys, or "" for the system's own. Returns 0 if nothing is
- * known. */
+ * it, or of its own resource limits. Containers and systemd's MemoryMax and MemoryHigh limit a
+ * control group. `root` is the folder that has /proc and /sys, or "" for the system's own. Returns
+ * 0 if nothing is known. */
 uint64_t memory_bytes(const char *root);
 /* Returns the bytes of memory for the state, or 0 if the memory is not known. The cells of a
  * process share them. */

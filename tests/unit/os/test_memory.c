@@ -76,6 +76,23 @@ static void test_memory__a_group_or_one_above_it_sets_less(void)
     end();
 }
 
+static void test_memory__the_limit_at_which_a_group_is_throttled_counts_too(void)
+{
+    begin();
+    put("/proc/meminfo", machine);
+    put("/proc/self/cgroup", "0::/a/b\n");
+    put("/sys/fs/cgroup/a/b/memory.high", "max\n");
+    CU_ASSERT_EQUAL(memory_bytes(top), 8 * GIB);
+    put("/sys/fs/cgroup/a/b/memory.max", "4294967296\n");
+    put("/sys/fs/cgroup/a/b/memory.high", "3221225472\n");
+    CU_ASSERT_EQUAL(memory_bytes(top), 3 * GIB);
+    put("/sys/fs/cgroup/a/memory.high", "2147483648\n");
+    CU_ASSERT_EQUAL(memory_bytes(top), 2 * GIB);
+    put("/sys/fs/cgroup/a/b/memory.max", "1073741824\n");
+    CU_ASSERT_EQUAL(memory_bytes(top), GIB);
+    end();
+}
+
 /* Measured: a member with a state of 78 MiB took 193 MiB while it fetched a snapshot. */
 static void test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot(void)
 {
@@ -104,6 +121,7 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_memory__it_is_the_machines_where_no_group_sets_less),
         TEST(test_memory__a_group_or_one_above_it_sets_less),
+        TEST(test_memory__the_limit_at_which_a_group_is_throttled_counts_too),
         TEST(test_memory__a_state_at_the_default_limit_leaves_room_for_a_snapshot),
         TEST(test_memory__the_default_of_connections_grows_with_it_within_bounds),
     };
