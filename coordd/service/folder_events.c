@@ -3,16 +3,19 @@
  *
  * A client that reads has one listing in flight at a time, so it slows down on a slow link. Events
  * do not. A window therefore limits the bytes of unconfirmed values to about the size of that
- * listing. A withheld value counts too, so the window stays shut until the client catches up. */
+ * listing. A withheld value counts too, so the window stays shut until the client catches up.
+ *
+ * The window fits into the socket of a stopped process. A larger message would hold a turn
+ * (coordd/rpc/turns) while other clients wait, whereas a stopped client asks for no listing. */
 #include "coordd/service/inner.h"
 #include "coordd/state/acl.h"
 
 enum {
     /* A value up to this size costs about as much as its event, so the window ignores it. */
     FOLDER_FREE_BYTES = 128,
-    FOLDER_WINDOW_BYTES_MIN = 2048, /* twice what a client leaves unconfirmed */
-    FOLDER_WINDOW_BYTES_MAX = 128 * 1024,
-    FOLDER_CHILD_BYTES = 64, /* about the least that a child takes in a listing */
+    FOLDER_WINDOW_BYTES_MIN = 2048,      /* twice what a client leaves unconfirmed */
+    FOLDER_WINDOW_BYTES_MAX = 60 * 1024, /* Linux first offers a TCP window of nearly 64 KiB */
+    FOLDER_CHILD_BYTES = 64,             /* about the least that a child takes in a listing */
 };
 
 /* Returns whether the window has room for a value. A replay often follows an Attach on a congested
@@ -27,12 +30,11 @@ static bool window_has_room(const struct service *sv, const struct watch *w, str
 
     if (w->missed && value_bytes > listing_bytes)
         return false;
-    return unconfirmed_bytes < FOLDER_WINDOW_BYTES_MIN ||
-           (unconfirmed_bytes < listing_bytes && unconfirmed_bytes < FOLDER_WINDOW_BYTES_MAX);
+    return unconfirmed_bytes < FOLDER_WINDOW_BYTES_MIN || unconfirmed_bytes < listing_bytes;
 }
 
 /* Counts the event's value against the window, and returns whether it may be sent. Once a value has
- * found room, the later values of its revision pass too, whatever their size. */
+ * found room, the later values of its revision pass too, up to the largest window. */
 static bool passes_window(const struct service *sv, const struct watch *w, struct slice folder,
                           struct event_text *event)
 {
@@ -44,7 +46,8 @@ static bool passes_window(const struct service *sv, const struct watch *w, struc
         s->folder_revision = event->revision;
     s->folder_position += event->value.length;
     event->folder_position = s->folder_position;
-    return s->folder_revision == event->revision;
+    return s->folder_revision == event->revision &&
+           s->folder_position - s->folder_confirmed <= FOLDER_WINDOW_BYTES_MAX;
 }
 
 bool folder_events_complete(const struct service *sv, const struct watch *w, struct slice folder,

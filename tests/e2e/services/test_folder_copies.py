@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What a change of a followed folder costs, and what followers do on a thin line or under a quota."""
 
+import bisect
 import concurrent.futures
 import contextlib
 import select
@@ -13,7 +14,7 @@ from support import cell, gateways, metrics, narrow, package, secure, views
 
 import coord
 
-CHILDREN, LARGE = 1000, "x" * 250000
+CHILDREN, MEDIUM, LARGE = 1000, "x" * 50000, "x" * 250000
 PYTHON_SERVICE = """
 import coord, signal, sys, threading
 with coord.Cell(ttl=60) as cell:
@@ -79,7 +80,7 @@ class Costs(Case):
     def change_and_count(self, has_value):
         """Returns the most bytes beyond its value that a change has cost, and the reads of all changes."""
         costs, reads = [], self.cell.reads()
-        for name, value in ("new", "1"), ("member-0500", "2"), ("new", LARGE), ("new", LARGE + "!"), ("new", None):
+        for name, value in ("new", "1"), ("member-0500", "2"), ("new", MEDIUM), ("new", MEDIUM + "!"), ("new", None):
             before = self.cell.carried_to_clients()
             self.c.delete(f"/f/{name}") if value is None else self.c.set(f"/f/{name}", value)
             cell.until(lambda: has_value(name, value), 20, "the follower has the change")
@@ -170,14 +171,20 @@ class Gateway(Case):
     def test_a_folder_that_outgrows_a_listing_is_refused_exactly_when_a_read_is(self):
         for name in "abcdefgh":
             self.c.set(f"/f/{name}", LARGE, parents=True)
-        statuses = set()
-        for length in range(96600, 96800, 10):
+        self.c.set("/f/i", MEDIUM)  # so the last value is small enough to come with its event
+
+        def is_refused(length):
+            self.c.set("/f/last", "x" * length)
+            return self.gateway.ask("GET", "/v1/children/f").status == 413
+
+        statuses, limit = set(), bisect.bisect(range(len(MEDIUM)), False, key=is_refused)
+        for length in range(limit - 100, limit + 100, 10):
             self.c.set("/f/last", "x" * length)
             statuses.add(status := self.gateway.ask("GET", "/v1/children/f").status)
             self.assertEqual(self.gateway.ask("GET", "/v1/children/f?wait_ms=1", If_None_Match='"1"').status, status)
         self.assertEqual(statuses, {200, 413})
 
-    def test_more_requests_than_one_call_serves_are_all_answered(self):
+    def test_a_crowd_of_requests_is_answered(self):
         self.c.set("/f/a", "1", parents=True)
         tag = self.gateway.ask("GET", "/v1/children/f").tag
         waiting = [self.gateway.send("GET", "/v1/children/f?wait_ms=30000", If_None_Match=tag) for _ in range(100)]
@@ -252,6 +259,18 @@ class Gateway(Case):
 
 
 class ThinLine(Case):
+    def test_a_very_large_value_travels_only_to_a_follower_that_reads_it(self):
+        self.c.set("/setting", "")
+        stopped, healthy = self.viewer("follow", "/setting"), self.viewer("follow", "/setting")
+        stopped.line(), healthy.line()
+        stopped.signal(signal.SIGSTOP)
+        before = self.cell.carried_to_clients()
+        self.c.set("/setting", LARGE)
+        cell.until(lambda: healthy.latest()[""]["length"] == len(LARGE), 20, "the healthy one has the value")
+        self.assertLess(self.cell.carried_to_clients() - before, len(LARGE) + 8000)
+        stopped.signal(signal.SIGCONT)
+        cell.until(lambda: stopped.latest()[""]["length"] == len(LARGE), 20, "the other one has it too")
+
     def test_a_thin_line_does_not_carry_every_version_of_a_value(self):
         self.c.set("/setting", "")
         viewer = self.viewer("follow", "/setting")
@@ -267,7 +286,7 @@ class ThinLine(Case):
             self.assertLess(self.cell.carried_to_clients() - before, 2 * len(value) + 8000)
 
         reads = self.cell.reads()  # it has caught up, so values come with their events again
-        self.c.set("/setting", "end" + LARGE)
+        self.c.set("/setting", "end" + MEDIUM)
         cell.until(lambda: viewer.latest()[""]["value"].startswith("end"), 20, "it has the next version")
         self.assertEqual(self.cell.reads(), reads)
 

@@ -7,7 +7,7 @@
 #include "tests/support/runner.h"
 #include "tests/unit/replica/bench.h"
 
-enum { EVENTS_MAX = 8, VALUE_BYTES = 3000, MANY = 100 };
+enum { EVENTS_MAX = 24, VALUE_BYTES = 3000, MANY = 100, WINDOW_BYTES = 60 * 1024 };
 
 static struct bench *b;
 static struct bench_session root, alice;
@@ -149,7 +149,7 @@ static void test_folder_watches__values_stop_until_the_client_confirms_them_all(
     end();
 }
 
-static void test_folder_watches__a_transaction_passes_whole_and_a_large_folder_has_more_room(void)
+static void test_folder_watches__a_large_folder_has_more_room_and_a_transaction_the_most(void)
 {
     static char paths[MANY][16];
     Coord__V1__Put puts[MANY];
@@ -169,7 +169,26 @@ static void test_folder_watches__a_transaction_passes_whole_and_a_large_folder_h
     CU_ASSERT_FATAL(take_events() == 4 && can_apply(2) && !can_apply(3));
     confirm(events[3]->folder_position);
     bench_put_all(b, root.stream, ++seq, puts, EVENTS_MAX);
-    CU_ASSERT(take_events() == EVENTS_MAX && can_apply(EVENTS_MAX - 1));
+    CU_ASSERT_EQUAL_FATAL(take_events(), EVENTS_MAX);
+    for (size_t i = 0; i < EVENTS_MAX; i++)
+        CU_ASSERT_EQUAL(can_apply(i), i < WINDOW_BYTES / VALUE_BYTES);
+    end();
+}
+
+static void test_folder_watches__a_value_that_a_stopped_client_could_not_take_is_withheld(void)
+{
+    static char large[WINDOW_BYTES + 2];
+
+    memset(large, 'x', WINDOW_BYTES + 1);
+    begin();
+    watch_folder(0);
+    put("/f", large);
+    CU_ASSERT_EQUAL_FATAL(take_events(), 1);
+    CU_ASSERT(events[0]->value.len == 0 && events[0]->folder == NULL);
+    confirm(events[0]->folder_position);
+    put("/f", large + 1);
+    CU_ASSERT_EQUAL_FATAL(take_events(), 1);
+    CU_ASSERT(events[0]->value.len == WINDOW_BYTES && events[0]->folder != NULL);
     end();
 }
 
@@ -220,7 +239,8 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_folder_watches__a_child_comes_with_its_value_and_a_grandchild_not_at_all),
         TEST(test_folder_watches__values_stop_until_the_client_confirms_them_all),
-        TEST(test_folder_watches__a_transaction_passes_whole_and_a_large_folder_has_more_room),
+        TEST(test_folder_watches__a_large_folder_has_more_room_and_a_transaction_the_most),
+        TEST(test_folder_watches__a_value_that_a_stopped_client_could_not_take_is_withheld),
         TEST(test_folder_watches__a_replay_carries_no_value_that_outweighs_the_listing),
         TEST(test_folder_watches__a_replay_from_before_a_new_access_list_cannot_be_applied),
         TEST(test_folder_watches__a_readable_child_shows_nothing_of_a_hidden_folder),
