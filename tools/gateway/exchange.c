@@ -5,10 +5,12 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include "tools/common/memory.h"
+#include "tools/gateway/gateway.h"
 #include "tools/gateway/state_file.h"
 
 /* Most requests are answered sooner, which saves the system calls that watch for a hangup. */
@@ -43,16 +45,24 @@ void exchange_free(struct exchange *x)
     free(x);
 }
 
-bool exchange_reserve(struct exchange *x, size_t bytes)
+/* Answers the exchange if it returns false. */
+static bool take_buffers(struct exchange *x, size_t bytes)
 {
-    if (bytes <= x->reserved_bytes || bytes <= BUFFER_BYTES_EXEMPT)
-        return true;
-    if (buffers_bytes - x->reserved_bytes + bytes > BUFFERS_BYTES_MAX) {
+    if (buffers_bytes + bytes > BUFFERS_BYTES_MAX) {
         x->has_tag = false;
         answer_error(x, COORD_ERR_THROTTLED, "the gateway's buffers of 64 MiB are full");
         return false;
     }
-    buffers_bytes += bytes - x->reserved_bytes;
+    buffers_bytes += bytes;
+    return true;
+}
+
+bool exchange_reserve(struct exchange *x, size_t bytes)
+{
+    if (bytes <= x->reserved_bytes || bytes <= BUFFER_BYTES_EXEMPT)
+        return true;
+    if (!take_buffers(x, bytes - x->reserved_bytes))
+        return false;
     x->reserved_bytes = bytes;
     return true;
 }
@@ -125,12 +135,13 @@ bool exchange_has_left(struct exchange *x)
     return (state.revents & (POLLHUP | POLLERR)) != 0;
 }
 
-void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes)
+static void respond(struct exchange *x, unsigned status, struct MHD_Response *response,
+                    size_t bytes)
 {
     CHECK(x->status == 0);
     x->status = status;
-    x->response = status == MHD_HTTP_NOT_MODIFIED ? web_response_unchanged(type)
-                                                  : web_response(type, bytes.data, bytes.length);
+    x->response = response;
+    x->answer_bytes = bytes;
     if (x->has_tag) {
         char tag[sizeof("'18446744073709551615'")];
         snprintf(tag, sizeof(tag), "\"%" PRIu64 "\"", x->tag);
@@ -146,7 +157,15 @@ void answer_bytes(struct exchange *x, unsigned status, const char *type, struct 
         web_add_header(x->response, "Connection", "close");
     exchange_ignore_hangup(x);
     if (x->is_suspended)
-        server_resume(x);
+        budget_send(x);
+}
+
+void answer_bytes(struct exchange *x, unsigned status, const char *type, struct slice bytes)
+{
+    struct MHD_Response *response = status == MHD_HTTP_NOT_MODIFIED
+                                        ? web_response_unchanged(type)
+                                        : web_response(type, bytes.data, bytes.length);
+    respond(x, status, response, bytes.length);
 }
 
 void answer_empty(struct exchange *x, unsigned status)
@@ -159,6 +178,8 @@ static void answer_line(struct exchange *x, unsigned status, cJSON *object, bool
     char *text = json_format(object, true);
     struct slice line = slice_of_string(text);
     text[line.length++] = '\n';
+    if (reserves)
+        budget_count_built(line.length);
     if (!reserves || exchange_reserve(x, line.length))
         answer_bytes(x, status, "application/json", line);
     free(text);
@@ -172,6 +193,72 @@ void answer_json(struct exchange *x, unsigned status, cJSON *object)
 void answer_large_json(struct exchange *x, cJSON *object)
 {
     answer_line(x, MHD_HTTP_OK, object, true);
+}
+
+struct shared_json {
+    size_t length;        /* without the closing brace */
+    size_t answers_count; /* that are under way */
+    bool is_freed;        /* by its creator */
+    char text[];
+};
+
+/* The part of an answer that follows the shared text. */
+struct json_end {
+    struct shared_json *json; /* counted in its answers_count */
+    char text[sizeof(",'revision':18446744073709551615}\n")];
+};
+
+struct shared_json *shared_json_new(cJSON *object)
+{
+    char *text = json_format(object, true);
+    size_t length = strlen(text) - 1;
+    struct shared_json *json = check_malloc(sizeof(*json) + length);
+    *json = (struct shared_json){.length = length};
+    memcpy(json->text, text, length);
+    free(text);
+    budget_count_built(length);
+    return json;
+}
+
+size_t shared_json_bytes(const struct shared_json *json)
+{
+    return json == NULL ? 0 : json->length;
+}
+
+void shared_json_free(struct shared_json *json)
+{
+    if (json != NULL && json->answers_count > 0)
+        json->is_freed = true;
+    else
+        free(json);
+}
+
+static void end_shared_answer(void *context)
+{
+    struct json_end *end = context;
+    struct shared_json *json = end->json;
+    free(end);
+    if (--json->answers_count > 0)
+        return;
+    if (json->length > BUFFER_BYTES_EXEMPT)
+        buffers_return(json->length);
+    if (json->is_freed)
+        free(json);
+}
+
+void answer_shared_json(struct exchange *x, struct shared_json *json, uint64_t revision)
+{
+    if (json->answers_count == 0 && json->length > BUFFER_BYTES_EXEMPT &&
+        !take_buffers(x, json->length))
+        return;
+    json->answers_count++;
+    struct json_end *end = check_malloc(sizeof(*end));
+    end->json = json;
+    snprintf(end->text, sizeof(end->text), ",\"revision\":%" PRIu64 "}\n", revision);
+    const struct MHD_IoVec parts[] = {{json->text, json->length}, {end->text, strlen(end->text)}};
+    respond(x, MHD_HTTP_OK,
+            web_response_of_parts("application/json", parts, 2, end_shared_answer, end),
+            parts[0].iov_len + parts[1].iov_len);
 }
 
 cJSON *refusal_json(coord_error error, const char *text)

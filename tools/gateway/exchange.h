@@ -20,7 +20,7 @@ struct exchange {
     struct MHD_Connection *connection; /* borrowed */
     char *target;                      /* owned; the path and the query */
     char *authority;                   /* owned; the host of an absolute target, or NULL */
-    struct list link;                  /* in the list of requests that server.c has gathered */
+    struct list link; /* among the requests of server.c, or the answers of budget.c */
     int64_t arrival_ms;
     struct buffer body;
     size_t reserved_bytes;
@@ -34,7 +34,18 @@ struct exchange {
     uint64_t tag;
     unsigned status;               /* 0 until it is answered */
     struct MHD_Response *response; /* owned until it is queued */
+    size_t answer_bytes;           /* the length of its body */
 };
+
+/* The start of a JSON object, which many answers send from the same memory. It counts once against
+ * the buffers, for as long as one of them is under way. */
+struct shared_json;
+
+/* Formats the object, which must have a field, and frees it. */
+struct shared_json *shared_json_new(cJSON *object);
+size_t shared_json_bytes(const struct shared_json *json);
+/* Frees it once the answers that use it have ended. */
+void shared_json_free(struct shared_json *json);
 
 struct exchange *exchange_new(struct MHD_Connection *c, const char *target);
 void exchange_free(struct exchange *x);
@@ -61,6 +72,8 @@ void answer_empty(struct exchange *x, unsigned status);
 void answer_json(struct exchange *x, unsigned status, cJSON *object);
 /* Answers 200 with the object, or 429 if the buffers have no room for it. Frees the object. */
 void answer_large_json(struct exchange *x, cJSON *object);
+/* Answers 200 with the object and a last field "revision", or 429 if the buffers have no room. */
+void answer_shared_json(struct exchange *x, struct shared_json *json, uint64_t revision);
 /* Returns a new object with the fields "error" and "text". */
 cJSON *refusal_json(coord_error error, const char *text);
 /* Answers with the status, and a body that has the error and the text. */

@@ -11,11 +11,9 @@ enum {
     /* A copy without readers is kept this long, for its clients' next requests. */
     FOLDER_IDLE_MS = 5000,
     FOLDERS_IDLE_MAX = 256, /* beyond it, the copy that was idle longest is dropped */
-    /* Beyond it, idle copies are dropped. If that is not enough, a folder is read for each answer.
-     */
+    /* Limits the copies with their queued changes and their built answers. Beyond it, idle copies
+     * are dropped. If that is not enough, a folder is read for each answer. */
     FOLDERS_BYTES_MAX = 64 << 20,
-    /* One call answers this many readers, so that their answers can leave the gateway's buffers. */
-    FOLDER_ANSWERS_MAX = 32,
 };
 
 struct shared_folder {
@@ -28,9 +26,13 @@ struct shared_folder {
     size_t bytes;        /* its part of `total_bytes` */
     struct list asking;  /* of struct folder_reader, by their deadlines */
     struct list resting;
+    struct folder_answer built;
+    uint64_t built_revision; /* of the view that `built` stands for */
 
     struct cell_call call;
-    enum { STEP_NONE, STEP_QUEUED, STEP_OPEN, STEP_READ, STEP_CONFIRM } step;
+    enum { STEP_NONE, STEP_QUEUED, STEP_OPEN, STEP_READ, STEP_CONFIRM, STEP_ANSWER } step;
+    struct wakeup next_turn; /* in STEP_ANSWER, the confirmed copy waits for a turn with budget */
+    uint64_t confirmed_revision;
     int64_t call_due_ms;   /* the deadline of the newest reader when the call was queued */
     struct wakeup overdue; /* for readers whose deadline comes before that */
     uint64_t served;       /* the call serves the questions up to this number */
@@ -60,8 +62,16 @@ static void end_idling(struct shared_folder *f)
     wakeup_cancel(&f->idle_end);
 }
 
+static void forget_built(struct shared_folder *f)
+{
+    shared_json_free(f->built.json);
+    f->built = (struct folder_answer){.json = NULL};
+}
+
 static void shared_folder_free(struct shared_folder *f)
 {
+    wakeup_cancel(&f->next_turn);
+    forget_built(f);
     folder_unref(f->copy);
     free(f->path);
     free(f);
@@ -80,7 +90,7 @@ static void drop(void *context)
     total_bytes -= f->bytes;
     coord_watch_close(f->watch);
     f->is_dropped = true;
-    if (f->step == STEP_NONE)
+    if (f->step == STEP_NONE || f->step == STEP_ANSWER)
         shared_folder_free(f);
 }
 
@@ -110,8 +120,24 @@ void folders_drop_all(void)
 static void count_bytes(struct shared_folder *f)
 {
     total_bytes -= f->bytes;
-    f->bytes = f->copy == NULL ? 0 : folder_bytes(f->copy);
+    f->bytes = f->watch == NULL ? 0 : folder_bytes(f->copy) + shared_json_bytes(f->built.json);
     total_bytes += f->bytes;
+}
+
+/* It may free the folder if that is idle. */
+static void keep_bounds(struct shared_folder *f)
+{
+    bool is_idle = !list_empty(&f->idle_link);
+    count_bytes(f);
+    while (idle_count > FOLDERS_IDLE_MAX || (idle_count > 0 && total_bytes > FOLDERS_BYTES_MAX))
+        drop_longest_idle();
+    if (is_idle || total_bytes <= FOLDERS_BYTES_MAX || f->watch == NULL)
+        return;
+    folder_drop_changes(f->copy);
+    if (f->step != STEP_READ) /* what it has read answers its readers first */
+        folder_forget(f->copy);
+    forget_built(f);
+    count_bytes(f);
 }
 
 static void time_first_reader(struct shared_folder *f)
@@ -145,7 +171,6 @@ static void settle(struct shared_folder *f)
         drop(f);
         return;
     }
-    count_bytes(f);
     if (is_idle && list_empty(&f->idle_link)) {
         list_append(&idle, &f->idle_link);
         idle_count++;
@@ -153,12 +178,7 @@ static void settle(struct shared_folder *f)
     } else if (first != NULL) {
         submit(f);
     }
-    while (idle_count > FOLDERS_IDLE_MAX || (idle_count > 0 && total_bytes > FOLDERS_BYTES_MAX))
-        drop_longest_idle();
-    if (!is_idle && total_bytes > FOLDERS_BYTES_MAX && f->copy != NULL) {
-        folder_forget(f->copy);
-        count_bytes(f);
-    }
+    keep_bounds(f);
 }
 
 /* ---- calling the cell ---- */
@@ -179,7 +199,12 @@ static void on_change(void *context, const coord_event *event)
     struct shared_folder *f = container_of(context, struct shared_folder, call);
     for (struct folder_reader *r; (r = first_of(&f->resting)) != NULL;)
         note_question(r);
-    settle(f);
+    if (f->watch != NULL)
+        folder_rearm(f->copy); /* so that the changes are counted while they wait for a call */
+    if (f->step == STEP_NONE)
+        settle(f);
+    else if (!f->is_dropped)
+        keep_bounds(f);
 }
 
 static coord_error start(struct cell_call *call, coord_session *session, int64_t deadline_ms)
@@ -210,7 +235,7 @@ static void answer_reader(struct folder_reader *r, const coord_result *result)
     r->asked = 0;
     list_remove(&r->link);
     list_append(&r->folder->resting, &r->link);
-    r->answer(r, result);
+    r->answer(r, result, &r->folder->built);
 }
 
 static void on_overdue(void *context)
@@ -223,17 +248,14 @@ static void on_overdue(void *context)
     time_first_reader(f);
 }
 
-/* Answers at most `count_max` of the readers that the call has served and that are due by then. */
-static void answer_readers(struct shared_folder *f, const coord_result *result, size_t count_max,
-                           int64_t due_ms)
+/* Answers the readers that the call has served and that are due by then. */
+static void answer_readers(struct shared_folder *f, const coord_result *result, int64_t due_ms)
 {
-    for (struct list *at = f->asking.next, *next; at != &f->asking && count_max > 0; at = next) {
+    for (struct list *at = f->asking.next, *next; at != &f->asking; at = next) {
         struct folder_reader *r = container_of(at, struct folder_reader, link);
         next = at->next;
-        if (r->asked > f->served || r->due_ms > due_ms)
-            continue;
-        count_max--;
-        answer_reader(r, result);
+        if (r->asked <= f->served && r->due_ms <= due_ms)
+            answer_reader(r, result);
     }
 }
 
@@ -247,7 +269,11 @@ static void answer_from_copy(struct shared_folder *f, uint64_t read_revision)
     const coord_result result = {.error = view.exists ? COORD_OK : COORD_ERR_NO_NODE,
                                  .detail = view.exists ? "" : "path: no such node",
                                  .children = &children};
-    answer_readers(f, &result, FOLDER_ANSWERS_MAX, INT64_MAX);
+    /* A read can show other children at the same revision, because rights change without one. */
+    if (f->step == STEP_READ || f->built_revision != view.revision)
+        forget_built(f);
+    f->built_revision = view.revision;
+    answer_readers(f, &result, INT64_MAX);
     if (folder_update(f->copy) == FOLDER_IS_WHOLE && folder_view(f->copy).revision == view.revision)
         return;
     for (struct folder_reader *r; (r = first_of(&f->resting)) != NULL;)
@@ -259,7 +285,7 @@ static void answer_failure(struct shared_folder *f, const coord_result *r)
 {
     bool is_timeout = r->error == COORD_ERR_TIMEOUT || r->error == COORD_ERR_UNAVAILABLE ||
                       r->error == COORD_ERR_THROTTLED || r->error == COORD_ERR_JEOPARDY;
-    answer_readers(f, r, SIZE_MAX, is_timeout ? f->call_due_ms : INT64_MAX);
+    answer_readers(f, r, is_timeout ? f->call_due_ms : INT64_MAX);
 }
 
 /* A reader can need several calls, and each of them may take the gateway's whole deadline. */
@@ -268,6 +294,24 @@ static void renew_deadlines(struct shared_folder *f)
     int64_t due_ms = loop_now_ms() + gateway.deadline_ms;
     for (struct list *at = f->asking.next; at != &f->asking; at = at->next)
         container_of(at, struct folder_reader, link)->due_ms = due_ms;
+}
+
+/* Later changes may have reached the copy since its confirmation, which does no harm. */
+static void answer_confirmed(void *context)
+{
+    struct shared_folder *f = context;
+    if (!budget_is_left()) {
+        f->step = STEP_ANSWER;
+        wakeup_set(&f->next_turn, 0);
+        return;
+    }
+    if (folder_update(f->copy) == FOLDER_IS_WHOLE)
+        answer_from_copy(f, f->confirmed_revision);
+    else
+        folder_forget(f->copy);
+    renew_deadlines(f);
+    f->step = STEP_NONE;
+    settle(f);
 }
 
 static void done(struct cell_call *call, const coord_result *r)
@@ -283,17 +327,20 @@ static void done(struct cell_call *call, const coord_result *r)
         shared_folder_free(f);
         return;
     }
-    if (is_confirmed && folder_update(f->copy) != FOLDER_IS_WHOLE)
-        folder_forget(f->copy);
-    else if (is_confirmed || (f->step == STEP_READ && r->error == COORD_OK))
+    wakeup_cancel(&f->overdue);
+    if (is_confirmed) {
+        f->confirmed_revision = r->revision;
+        answer_confirmed(f);
+        return;
+    }
+    if (f->step == STEP_READ && r->error == COORD_OK)
         answer_from_copy(f, r->revision);
     else if (r->error == COORD_OK)
         f->watch = r->watch;
     else if (!is_repeated)
         answer_failure(f, r);
-    if (is_confirmed || r->error == COORD_OK)
+    if (r->error == COORD_OK)
         renew_deadlines(f);
-    wakeup_cancel(&f->overdue);
     f->step = STEP_NONE;
     settle(f);
 }
@@ -314,6 +361,7 @@ void folders_join(struct folder_reader *reader, const char *path)
         list_init(&f->resting);
         wakeup_init(&f->idle_end, drop, f);
         wakeup_init(&f->overdue, on_overdue, f);
+        wakeup_init(&f->next_turn, answer_confirmed, f);
         CHECK(avl_insert(&folders, &f->by_path, &key, by_path) == NULL);
     }
     end_idling(f);

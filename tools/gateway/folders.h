@@ -8,11 +8,21 @@
 
 #include "tools/gateway/gateway.h"
 
+/* What the readers have derived from the children of one revision. The first that needs a field
+ * fills it. */
+struct folder_answer {
+    bool has_tag;
+    uint64_t tag;
+    struct shared_json *json; /* owned, or NULL */
+};
+
 /* One request's share of a copy. */
 struct folder_reader {
     /* Gets a result like that of coord_children_get_async, after folders_ask and after each change.
-     * It may call folders_leave for this reader. */
-    void (*answer)(struct folder_reader *reader, const coord_result *r);
+     * `built` belongs to the children of a successful result. It may call folders_leave for this
+     * reader. */
+    void (*answer)(struct folder_reader *reader, const coord_result *r,
+                   struct folder_answer *built);
 
     struct shared_folder *folder; /* borrowed until folders_leave; NULL if it has not joined */
     struct list link;             /* in the folder's `asking` or `resting` */

@@ -38,8 +38,6 @@ static bool is_held(const coord_child *child)
 /* Other changes of the cell must not alter it, so it leaves out the revision. */
 static uint64_t tag_of(enum operation operation, const coord_result *r)
 {
-    if (r->error != COORD_OK)
-        return TAG_ABSENT;
     if (operation == OP_GET)
         return r->stat.content_generation;
     uint64_t hash = 0;
@@ -70,7 +68,6 @@ static cJSON *children_json(const coord_children *children)
         json_add_u64(item, "content_generation", child->stat.content_generation);
         json_add_bool(item, "held", is_held(child));
     }
-    json_add_u64(object, "revision", children->revision);
     return object;
 }
 
@@ -81,12 +78,31 @@ static cJSON *leader_json(const coord_result *r)
     return grant_json(object, r->sequencer);
 }
 
-static void answer_found(struct exchange *x, const coord_result *r)
+static uint64_t tag_once(enum operation operation, const coord_result *r,
+                         struct folder_answer *built)
+{
+    if (r->error != COORD_OK)
+        return TAG_ABSENT;
+    if (!built->has_tag)
+        built->tag = tag_of(operation, r);
+    built->has_tag = true;
+    return built->tag;
+}
+
+static void answer_children(struct exchange *x, const coord_children *children,
+                            struct folder_answer *built)
+{
+    if (built->json == NULL)
+        built->json = shared_json_new(children_json(children));
+    answer_shared_json(x, built->json, children->revision);
+}
+
+static void answer_found(struct exchange *x, const coord_result *r, struct folder_answer *built)
 {
     if (x->request.operation == OP_LEADER)
         answer_large_json(x, leader_json(r));
     else if (x->request.operation == OP_CHILDREN)
-        answer_large_json(x, children_json(r->children));
+        answer_children(x, r->children, built);
     else if (exchange_reserve(x, r->length))
         answer_bytes(x, MHD_HTTP_OK, "application/octet-stream", slice_of(r->content, r->length));
 }
@@ -103,11 +119,12 @@ static void answer_failure(struct exchange *x, const coord_result *r)
 }
 
 /* Returns false if the request goes on waiting. */
-static bool answer(struct exchange *x, const coord_result *r, bool waits)
+static bool answer(struct exchange *x, const coord_result *r, bool waits,
+                   struct folder_answer *built)
 {
     x->has_tag =
         r->error == COORD_OK || r->error == COORD_ERR_NO_NODE || r->error == COORD_ERR_NOT_HELD;
-    x->tag = tag_of(x->request.operation, r);
+    x->tag = tag_once(x->request.operation, r, built);
     bool is_known = tags_match(&x->request.if_none_match, x->tag);
     if (!x->has_tag)
         answer_failure(x, r);
@@ -118,7 +135,7 @@ static bool answer(struct exchange *x, const coord_result *r, bool waits)
     else if (r->error != COORD_OK)
         answer_refusal(x, MHD_HTTP_NOT_FOUND, r->error, r->detail);
     else
-        answer_found(x, r);
+        answer_found(x, r, built);
     return true;
 }
 
@@ -180,16 +197,18 @@ static void finish(struct reading *g)
     free(g);
 }
 
-static void on_children(struct folder_reader *reader, const coord_result *r)
+static void on_children(struct folder_reader *reader, const coord_result *r,
+                        struct folder_answer *built)
 {
     struct reading *g = container_of(reader, struct reading, shared);
-    if (answer(g->x, r, g->waits))
+    if (answer(g->x, r, g->waits, built))
         finish(g);
 }
 
 static void done(struct cell_call *call, const coord_result *r)
 {
     struct reading *g = container_of(call, struct reading, call);
+    struct folder_answer built = {.json = NULL};
     g->is_calling = false;
     if (g->is_opening && r->error == COORD_OK) {
         g->watch = r->watch;
@@ -199,11 +218,12 @@ static void done(struct cell_call *call, const coord_result *r)
     } else if (g->is_opening && r->error == COORD_ERR_QUOTA &&
                folders_evict_idle(g->evictions_count)) {
         wake(g);
-    } else if (answer(g->x, r, g->waits)) {
+    } else if (answer(g->x, r, g->waits, &built)) {
         finish(g);
     } else if (g->is_outdated) {
         wake(g);
     }
+    shared_json_free(built.json);
 }
 
 void reads_serve(struct exchange *x)

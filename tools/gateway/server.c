@@ -204,6 +204,7 @@ void server_resume(struct exchange *x)
 
 void server_run(void)
 {
+    budget_renew();
     has_resumed = false;
     (void)MHD_run(httpd);
     while (!list_empty(&gathered)) {
@@ -227,7 +228,7 @@ void server_stop_listening(void)
 int64_t server_wait_ms(int64_t max_ms)
 {
     MHD_UNSIGNED_LONG_LONG wait_ms;
-    if (has_resumed)
+    if (has_resumed || !budget_is_left())
         return 0;
     return MHD_get_timeout(httpd, &wait_ms) == MHD_YES ? ms_min((int64_t)wait_ms, max_ms) : max_ms;
 }

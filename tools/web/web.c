@@ -31,6 +31,12 @@ struct MHD_Response *web_response(const char *type, const void *bytes, size_t le
         type);
 }
 
+struct MHD_Response *web_response_of_parts(const char *type, const struct MHD_IoVec *parts,
+                                           unsigned count, void (*release)(void *), void *context)
+{
+    return with_headers(MHD_create_response_from_iovec(parts, count, release, context), type);
+}
+
 static ssize_t read_nothing(void *context, uint64_t position, char *buffer, size_t length)
 {
     (void)context, (void)position, (void)buffer, (void)length;

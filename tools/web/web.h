@@ -9,6 +9,9 @@
 
 /* A copy of the bytes, with headers that forbid caching, sniffing and use by other sites. */
 struct MHD_Response *web_response(const char *type, const void *bytes, size_t length);
+/* Like web_response, but borrows the bytes of the parts until it calls `release`. */
+struct MHD_Response *web_response_of_parts(const char *type, const struct MHD_IoVec *parts,
+                                           unsigned count, void (*release)(void *), void *context);
 /* The same headers for a 304, which has no Content-Length and closes its connection. */
 struct MHD_Response *web_response_unchanged(const char *type);
 /* The value must not be a user's text. */

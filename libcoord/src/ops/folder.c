@@ -81,6 +81,20 @@ static void need_revision(struct folder *f, uint64_t revision)
         f->revision_min = revision;
 }
 
+void folder_drop_changes(struct folder *f)
+{
+    pthread_mutex_lock(&f->session->mutex);
+    need_revision(f, UINT64_MAX);
+    pthread_mutex_unlock(&f->session->mutex);
+}
+
+void folder_rearm(struct folder *f)
+{
+    pthread_mutex_lock(&f->session->mutex);
+    f->is_prompted = false;
+    pthread_mutex_unlock(&f->session->mutex);
+}
+
 /* Returns "" for the folder itself, and NULL for a deeper node, which older servers also report. */
 static const char *child_name(const struct folder *f, const char *path)
 {
@@ -102,10 +116,10 @@ static void take_event(struct coord_watch *w, const Coord__V1__Event *event)
     } else if (event->folder == NULL || f->changes_count == FOLDER_CHANGES_MAX ||
                f->changes_bytes + event->value.len > FOLDER_CHANGES_BYTES_MAX) {
         need_revision(f, event->revision);
-    } else {
+    } else if (event->revision > f->revision_min) { /* otherwise the read that is due covers it */
         list_append(&f->changes, &folder_change_new(name, event)->place);
         f->changes_count++;
-        f->changes_bytes += event->value.len;
+        f->changes_bytes += strlen(name) + event->value.len;
     }
     if (!f->is_prompted)
         watch_queue_prompt(w);
@@ -229,5 +243,8 @@ coord_view folder_view(const struct folder *f)
 size_t folder_bytes(const struct folder *f)
 {
     const struct folder_nodes *n = &f->nodes;
-    return n->self.length + n->children_bytes + n->capacity * sizeof *n->children;
+    pthread_mutex_lock(&f->session->mutex);
+    size_t queued_bytes = f->changes_bytes + f->changes_count * sizeof(struct folder_change);
+    pthread_mutex_unlock(&f->session->mutex);
+    return queued_bytes + n->self.length + n->children_bytes + n->capacity * sizeof *n->children;
 }

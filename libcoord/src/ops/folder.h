@@ -8,7 +8,7 @@
  *   3. It uses folder_view, waits for the next callback, or reads again, as that call says.
  *
  * The user makes these calls one at a time, and counts a read as running until its `done` begins.
- * Only the callback queue may call folder_update during a read.
+ * Only the callback queue may call folder_update or folder_bytes during a read.
  *
  * A stat's fields on locks and on grandchildren may be as old as that node's last event.
  *
@@ -46,8 +46,13 @@ coord_error folder_read_async(struct folder *f, int64_t deadline_ms, coord_done_
 enum folder_state folder_update(struct folder *f);
 /* Returns the nodes, which are borrowed until the next call that changes the copy. */
 coord_view folder_view(const struct folder *f);
-/* Returns about how much memory the nodes take. */
+/* Returns about how much memory the nodes and the queued changes take. */
 size_t folder_bytes(const struct folder *f);
+/* Lets the next event queue the callback again, as folder_update does, but applies nothing. */
+void folder_rearm(struct folder *f);
+/* Frees the queued changes, and queues none until the next read begins. The view stays valid until
+ * folder_update, which asks for that read. */
+void folder_drop_changes(struct folder *f);
 /* Frees the nodes, so that the copy needs a read. */
 void folder_forget(struct folder *f);
 
