@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ._native import ffi, lib
 from ._values import (Change, Data, WriteOptions, c_data, c_number, c_text, stat_of, text_of,
                       write_flags)
+from ._waiting import Wait
 from .errors import Error, Invalid, name_subject
 
 if TYPE_CHECKING:
@@ -68,6 +69,9 @@ class BaseTransaction:
 
     async def _commit(self) -> list[Change]:
         """Returns an entry for each change. A failed part raises its error, with `part` set."""
+        return await self._commit_through(self._cell._wait)
+
+    async def _commit_through(self, wait: Wait) -> list[Change]:
         if self._applied:
             return self.changes
         connection, self._tried = self._cell._ready(), self._in_block
@@ -83,8 +87,7 @@ class BaseTransaction:
                 lib.coord_txn_free(txn[0])
 
         try:
-            self.changes = await connection.call(self._cell._wait, connection.settings.timeout,
-                                                 start, _changes_of)
+            self.changes = await connection.call(wait, connection.settings.timeout, start, _changes_of)
         except Error as error:
             checks_first = sorted(self._parts, key=lambda part: part[2] is not None)
             if error.part is not None and error.part <= len(checks_first):

@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+"""The recursive delete of the Python package: its round trips, its refusals, and changes by others."""
+
+import asyncio
+import unittest
+from unittest import mock
+
+from support import cell, distance, package
+
+import coord
+import coord.aio
+from coord import _trees
+
+
+def create(c, paths):
+    for first in range(0, len(paths), 100):
+        with c.transaction() as transaction:
+            for path in paths[first : first + 100]:
+                transaction.create(path, parents=True)
+
+
+def folders(top, count=300, children=1):
+    return [f"{top}/{folder:03}/{child}" for folder in range(count) for child in range(children)]
+
+
+class RoundTrips(unittest.TestCase):
+    def setUp(self):
+        self.cell = self.enterContext(distance.DistantCell(0.03))
+        self.c = self.enterContext(coord.connect(self.cell.endpoints, ttl=60, timeout=cell.deadline(30)))
+
+    def check(self, paths, delete):
+        create(self.c, paths)
+        self.assertLessEqual(self.cell.distance.count(delete), 30)
+        self.assertFalse(self.c.exists("/t"))
+
+    def test_300_folders_side_by_side(self):
+        self.check(folders("/t", children=4), lambda: self.c.delete("/t", recursive=True))
+
+    def test_300_nested_folders_with_asyncio(self):
+        runner, own = self.enterContext(asyncio.Runner()), coord.aio.Cell(self.cell.endpoints, ttl=60)
+        runner.run(own.__aenter__())
+        self.addCleanup(lambda: runner.run(own.close()))
+        paths = ["/t/" + "/".join(f"{number:08b}") for number in range(256)] + folders("/t/flat", 45)
+        self.check(paths, lambda: runner.run(own.delete("/t", recursive=True)))
+
+
+class Outcomes(package.Connected):
+    def delete_after(self, change, top):
+        """Makes the change after the tree was listed, and before anything is deleted."""
+        commit_window, changes = _trees._Deletion.commit_window, [change]
+
+        def change_and_commit(deletion):
+            while changes:
+                changes.pop()()
+            return commit_window(deletion)
+
+        with mock.patch.object(_trees._Deletion, "commit_window", change_and_commit):
+            self.c.delete(top, recursive=True)
+
+    def test_a_folder_of_several_pages(self):
+        create(self.c, [f"/wide/in/{number}" + "/below" * (number % 700 == 0) for number in range(2500)])
+        self.c.delete("/wide", recursive=True)
+        self.assertFalse(self.c.exists("/wide"))
+
+    def test_it_stops_at_a_locked_node_and_names_it(self):
+        create(self.c, folders("/locked"))
+        with coord.connect(self.cell.endpoints) as other, other.lock("/locked/001/0"):
+            with self.assertRaisesRegex(coord.LockHeld, "/locked/001/0"):
+                self.c.delete("/locked", recursive=True)
+            self.assertEqual(len(self.c.list("/locked")), 300)
+            self.assertTrue(self.c.exists("/locked/127/0"))
+
+    def test_others_may_delete_and_create_nodes_meanwhile(self):
+        create(self.c, folders("/busy", 20))
+        self.delete_after(lambda: self.c.delete("/busy/007/0"), "/busy")
+        create(self.c, folders("/busy", 20))
+        self.delete_after(lambda: self.c.create("/busy/007/new/deep", parents=True), "/busy")
+        self.assertFalse(self.c.exists("/busy"))
+
+    def test_a_tree_that_took_the_place_of_the_old_one_stays(self):
+        def replace():
+            self.cell.ok("rm", "-r", "/again")
+            create(self.c, folders("/again", 3))
+
+        create(self.c, folders("/again", 3))
+        self.assertRaises(coord.Error, self.delete_after, replace, "/again")
+        self.assertEqual([self.c.list(f"/again/{name}") for name in self.c.list("/again")], [["0"]] * 3)
+
+    def test_a_cancelled_delete_leaves_no_call_behind(self):
+        async def cancel_and_repeat():
+            async with coord.aio.Cell(self.cell.endpoints) as own:
+                task = asyncio.create_task(own.delete("/cancelled", recursive=True))
+                while len(own._connected()._calls) < 2:
+                    self.assertFalse(task.done())
+                    await asyncio.sleep(0)
+                task.cancel()
+                with self.assertRaises(asyncio.CancelledError):
+                    await task
+                self.assertFalse(own._connected()._calls)
+                await own.delete("/cancelled", recursive=True)
+
+        create(self.c, folders("/cancelled"))
+        asyncio.run(cancel_and_repeat())
+        self.assertFalse(self.c.exists("/cancelled"))
+
+
+if __name__ == "__main__":
+    cell.main()
