@@ -48,6 +48,7 @@ coord_error cell_make_tree(coord_client *client, const struct options *o, bool i
 struct look {
     struct call call;
     bool is_in_tree, is_root, is_importing;
+    uint64_t revision;
 };
 
 static bool take_look(struct call *c, const Coord__V1__Answer *answer)
@@ -56,6 +57,7 @@ static bool take_look(struct call *c, const Coord__V1__Answer *answer)
     if (answer->body_case != COORD__V1__ANSWER__BODY_STAT)
         return false;
     const Coord__V1__ZooKeeperStat *z = answer->stat->zookeeper;
+    l->revision = answer->revision;
     l->is_in_tree = z != NULL;
     l->is_root = z != NULL && z->root;
     l->is_importing = z != NULL && z->importing;
@@ -100,6 +102,14 @@ coord_error cell_find_tree(coord_client *client, const struct options *o, enum t
         return fail(COORD_ERR_NODE_EXISTS, "it is an ordinary node; a tree needs a new path");
     return e == COORD_ERR_NO_NODE || (e == COORD_OK && !l.is_root) ? check_not_nested(client, o)
                                                                    : e;
+}
+
+coord_error cell_revision(coord_client *client, const struct options *o, uint64_t *ret)
+{
+    struct look l;
+    coord_error e = look_at(client, o, o->root, &l);
+    *ret = l.revision;
+    return e;
 }
 
 coord_error cell_provide_tree(const struct options *o, enum tree *ret_found)

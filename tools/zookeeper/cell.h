@@ -20,6 +20,8 @@ coord_error cell_make_tree(coord_client *client, const struct options *o, bool i
 enum tree { TREE_NONE, TREE_IMPORTING, TREE_SERVING };
 /* What is at o->root. Fails if that is no place for a tree. */
 coord_error cell_find_tree(coord_client *client, const struct options *o, enum tree *ret);
+/* Needs the tree at o->root. */
+coord_error cell_revision(coord_client *client, const struct options *o, uint64_t *ret);
 /* Makes a tree if it finds none. */
 coord_error cell_provide_tree(const struct options *o, enum tree *ret_found);
 /* Prints the error and its cause, and returns the exit status. */

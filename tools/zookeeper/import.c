@@ -35,14 +35,18 @@ static coord_error write_batch(struct import *im, bool done)
 {
     Coord__V1__ZooKeeperImport m = COORD__V1__ZOO_KEEPER_IMPORT__INIT;
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    uint64_t revision, zxid = (uint64_t)im->source.zxid;
+    coord_error e = cell_revision(im->client, im->o, &revision);
     m.root = unconst(im->o->root);
-    m.above_zxid = (uint64_t)im->source.zxid;
+    /* The zxids of a relay are too high for a leap of the revision, but may need none. */
+    m.above_zxid = zxid > revision ? zxid : 0;
     m.nodes = im->batch;
     m.n_nodes = im->batch_count;
     m.done = done;
     write.op_case = COORD__V1__WRITE__OP_ZOOKEEPER_IMPORT;
     write.zookeeper_import = &m;
-    coord_error e = cell_write(im->client, im->o, &write, true);
+    if (e == COORD_OK)
+        e = cell_write(im->client, im->o, &write, true);
     im->batch_count = im->batch_bytes = 0;
     arena_reset(&im->arena);
     return e;
