@@ -176,6 +176,9 @@ static coord_error get_changes(struct api *api, const struct api_request *q, cJS
     /* The newest events matter, so the range is halved until one page holds it. */
     while (error == COORD_OK && page->more && from.last_revision + 1 < page->revision &&
            tries++ < CHANGES_TRIES_MAX) {
+        /* Each epoch begins with a leap of the revision, and the range has no event before it. */
+        if (page->count > 0 && page->events[0].revision > from.last_revision)
+            from.last_revision = page->events[0].revision - 1;
         from.last_revision += (page->revision - from.last_revision) / 2;
         coord_history_page_free(page);
         error = coord_history(q->reader, q->path, true, &from, api->deadline_ms, &page);
