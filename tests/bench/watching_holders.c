@@ -100,7 +100,10 @@ int main(int argc, char **argv)
     for (int said_values = -1, said_lapses = -1;; usleep(LOOK_US)) {
         int values = 0, lapses = 0;
         for (struct holder *h = all; h < all + count; h++) {
-            h->has_lapsed |= coord_lock_safe_ms(h->lock) == 0;
+            if (!h->has_lapsed && coord_lock_safe_ms(h->lock) == 0) {
+                h->has_lapsed = true;
+                (void)coord_unlock(h->lock, 1); /* a forced lock passes on only at its release */
+            }
             values += h->has_value;
             lapses += h->has_lapsed;
         }

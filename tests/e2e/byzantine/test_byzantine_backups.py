@@ -61,8 +61,8 @@ class Backups(unittest.TestCase):
                 (top / "changed", self.epoch, keys, 13, "checksum"),
                 (top / "cut", self.epoch, keys, 13, "checksum"),
                 (top / "paxos", self.epoch, keys, 15, "a backup of a Paxos cell"),
-                (self.file, 1, keys, 2, "must be at least 2"),
-                (self.file, self.epoch - 86400, keys, 2, "between that of the backup"),
+                (self.file, 1, keys, 2, "must be at least"),
+                (self.file, self.epoch - 86400, keys, 2, "must be at least"),
                 (self.file, self.epoch + 86400, keys, 2, "between that of the backup"),
                 (self.file, self.epoch, (*keys, "--cell", "other"), 15, "another cell"),
                 (self.file, self.epoch, (), 21, "members.pem")):

@@ -56,7 +56,7 @@ class Starts(unittest.TestCase):
     def test_it_shares_no_process_and_no_certificate_with_a_paxos_cell(self):
         paxos = cell.Server(1, self.server.port, os.path.join(self.cell.top, "paxos"))
         paxos.init("f" * 32, f"1={paxos.address}", "other")
-        self.not_served(USAGE, "needs a process of its own", "--dir", paxos.directory)
+        self.not_served(USAGE, "needs a process of its own", "--dir", paxos.directory, "--default-cell", "other")
         self.refused(TLS, "initialised without --byzantine", "serve", "--dir", paxos.directory, "--tls",
                      "require", "--tls-dir", self.tls)
         self.not_served(TLS, "this one is Byzantine", "--tls-dir",

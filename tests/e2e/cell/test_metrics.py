@@ -144,7 +144,8 @@ class Values(Case):
         pathlib.Path(top, "bad/log.db-wal").unlink(missing_ok=True)
         server = servers[0]
         server.metrics = port + 1
-        server.start("--dir", f"{top}/two", "--dir", f"{top}/bad", "--metrics-listen", f"127.0.0.1:{port + 1}")
+        server.start("--dir", f"{top}/two", "--dir", f"{top}/bad", "--default-cell", "one",
+                     "--metrics-listen", f"127.0.0.1:{port + 1}")
         self.addCleanup(server.kill)
         server.wait_started()
         self.shows(server, {'coord_has_leader{cell="one"}': 1, 'coord_has_leader{cell="two"}': 0,

@@ -184,7 +184,7 @@ class Doctor(unittest.TestCase):
         for digit, name, more in ("1", "open", ""), ("2", "dead", f",2=127.0.0.1:{cell.free_ports(1)}"):
             options += "--dir", f"{self.cell.top}/{name}"
             cell.Server(1, server.port, options[-1]).init(digit * 32, f"1={server.address}{more}", name)
-        server.start("--tls", "allow", *operator, *options)
+        server.start("--tls", "allow", "--default-cell", "test", *operator, *options)
         server.wait_started()
         operator += "--cell", "test"
         self.assertIn("cell dead", self.finds("cells", 0, *operator)["cause"])

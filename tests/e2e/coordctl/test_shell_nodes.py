@@ -287,7 +287,7 @@ class ShellNodes(unittest.TestCase):
                  f"/words: generation is not the expected one (it is {generation} now)"),
                 (["rm", "/words/a", "--if-gen", str(2 ** 63)],
                  f"/words/a: generation is not the expected one (it is {below} now)"),
-                (["watch", "/words", "--from", "9999999"],
+                (["watch", "/words", "--from", str(2 ** 62)],
                  "/words: invalid argument (--from: is above the cell's current revision)"),
                 (["step-down", "--to", "9"],
                  "step-down: invalid argument (--to: is not a member of the cell)")):

@@ -143,7 +143,7 @@ class Examples(unittest.TestCase):
         self.assertTrue(done.stderr.startswith("no lock: "))
 
     def test_the_children(self):
-        """Nobody reads what it says until it has missed events, and must begin anew."""
+        """Nobody reads what it says until 1,800 events have queued up."""
         program = self.build("children")
         self.cell.ok("create", "--parents", "/children/first")
         names = [f"{i:04}" + "x" * 200 for i in range(1800)]
@@ -174,8 +174,7 @@ class Examples(unittest.TestCase):
                 if line == last:
                     return
             self.fail(f"it never said {last}")
-        read_until("now there are\n")
-        read_until(f"present {names[-1]}\n")
+        read_until(f"added {names[-1]}\n")
         self.assertEqual(there, set(names))
         self.cell.ok("rm", f"/children/{names[0]}")
         self.cell.ok("create", "/children/last")

@@ -74,7 +74,7 @@ class AdminUsage(unittest.TestCase):
         own.ok("backup", file)
         server.kill()
         done = coordd("verify", file, file + ".missing", server.directory)
-        self.assert_fails(done, 13, ".missing")
+        self.assert_fails(done, 11, ".missing")
         self.assertEqual([line.split(": ")[0] for line in done.stdout.splitlines()],
                          [file, server.directory])
         self.assertEqual(coordd("recover", "--force", "--dir", server.directory).returncode, 0)

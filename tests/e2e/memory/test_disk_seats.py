@@ -61,7 +61,7 @@ class Healing(unittest.TestCase):
             c.boot(*lost)
             says(lost[0], "coordd recover --force")
             survivor.stop()
-            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", survivor.directory])
+            done = c.begin_epoch(survivor, "recover", "--force", "--no-wait")
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn("Next: start this server as before", done.stdout)
             c.boot(survivor)
@@ -75,7 +75,7 @@ class Healing(unittest.TestCase):
             c.wait_agree()
             c.kill_all()
             survivor, *old = c.servers
-            done = cell.run([cell.COORDD, "recover", "--force", "--no-wait", "--dir", survivor.directory])
+            done = c.begin_epoch(survivor, "recover", "--force", "--no-wait")
             self.assertEqual(done.returncode, 0, done.stderr)
             c.boot(survivor)
             survivor.wait_started()

@@ -71,7 +71,7 @@ class Mixed(MemoryCell):
             pathlib.Path(server.directory, "coordd.conf").write_text(
                 f"memory = 1\nno_wait = 1\nseat = {server.id}\ncell = {self.cell_id}\n"
                 f"name = {self.name}\nmembers = {self.members}\n")
-            server.start("--dir", server.directory + "-disk")
+            server.start("--dir", server.directory + "-disk", "--default-cell", self.name)
 
 
 class BesideADisk(unittest.TestCase):

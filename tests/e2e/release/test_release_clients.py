@@ -33,6 +33,8 @@ class Client:
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coord-clients-")))
         for folder in "tests/e2e/support", "tests/e2e/clients", "docs/examples":
             shutil.copytree(f"{self.OLD.tree}/{folder}", self.top / folder)
+        harness = self.top / "tests/e2e/support/cell.py"
+        harness.write_text(harness.read_text().replace('"init", "--dir"', '"init", "--no-wait", "--dir"'))
         for folder in "libcoord", "tools", "build":
             (self.top / folder).symlink_to(clients.ROOT / folder)
         self.old, self.new = (pathlib.Path(tree, "libcoord", self.LANGUAGE) for tree in (self.OLD.tree, cell.ROOT))

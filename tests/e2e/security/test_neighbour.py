@@ -113,7 +113,7 @@ class Neighbour(unittest.TestCase):
 
     def test_the_neighbour_finds_what_was_opened(self):
         seat = "--cell", cell.CELL_ID, "--seat", "1", "--members", f"1={HOST}:7400", "--no-wait"
-        self.start(cell.COORDD, "serve", "--dir", "open", *seat, "--tls", "off")
+        self.start(cell.COORDD, "serve", "--dir", "open", *seat, "--tls", "off", "--founding", "empty")
         self.environment["COORD_ENDPOINTS"] = f"{HOST}:7400"
         self.ok(cell.COORDCTL, "put", "/secret", SECRET)
         self.ok(relays.PROGRAM, "init", "/zk")

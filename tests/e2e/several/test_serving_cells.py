@@ -31,14 +31,14 @@ class Serving(unittest.TestCase):
             return server.directory
 
         def refused(code, text, *directories):
-            done = cell.run([cell.COORDD, "serve", *SMALL, *(f"--dir={d}" for d in directories)])
+            done = cell.run([cell.COORDD, "serve", *SMALL, "--default-cell=a", *(f"--dir={d}" for d in directories)])
             self.assertEqual(done.returncode, code, done.stderr)
             self.assertIn(text, done.stderr)
 
         same_name, same_id = other("name", "1" * 32, "a"), other("id", own["a"].cell_id, "c")
         local = other("local", "3" * 32, "local")
         before = contents(own.top)
-        refused(2, "the cell named local must be the first", a.directory, local)
+        refused(2, "the cell named local must be the default_cell", a.directory, local)
         refused(2, "two directories hold cells with the same name", a.directory, b.directory, same_name)
         refused(2, "two directories hold cells with the same name", a.directory, a.directory)
         refused(2, "two directories hold cells with the same id", a.directory, same_id)

@@ -171,10 +171,14 @@ def main() -> None:
 
 
 def unpack(test, old, path=None):
-    """A fresh copy of what that release stored (release/make.py), or of its archive at `path`."""
+    """A fresh copy of what that release stored (release/make.py), or of its archive at `path`.
+
+    Its cells are released as after a move of all disks: the first member's `positions` is deleted."""
     top = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="coord-e2e-")))
     with tarfile.open(path or old.stored) as archive:
         archive.extractall(top)
+    for file in list(top.glob("**/1/positions")):
+        file.unlink()
     return top
 
 
