@@ -3,7 +3,8 @@
     python3 fence_postgres.py DSN AMOUNT
 
 It needs psycopg2 (Debian: python3-psycopg2). A DSN is for example `dbname=test`.
-Between its read and its write, it waits for a line of input: pause it there."""
+Between its read and its write, it waits for a line of input. Stop it there with Ctrl-Z, and run
+a second copy. Then resume the first with `fg`, and press Enter: its write is refused."""
 
 import sys
 

@@ -3,7 +3,8 @@
  *   cc fence_sqlite.c -o fence_sqlite $(pkg-config --cflags --libs coord sqlite3)
  *   ./fence_sqlite DATABASE AMOUNT
  *
- * Between its read and its write, it waits for a line of input: pause it there. */
+ * Between its read and its write, it waits for a line of input. Stop it there with Ctrl-Z, and run
+ * a second copy. Then resume the first with `fg`, and press Enter: its write is refused. */
 #include <coord/coord.h>
 #include <sqlite3.h>
 #include <stdio.h>
