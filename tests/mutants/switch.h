@@ -2,7 +2,7 @@
  *
  * One build holds all faults. The test's standard input is a file with a byte for each. A fault is
  * on if its byte is FAULT_ON. Otherwise the byte becomes FAULT_MATTERS as soon as the fault would
- * have changed a value. Each macro evaluates its operands once, whether the fault is on or not. */
+ * have changed a value. No macro evaluates an operand twice. */
 #ifndef COORD_TESTS_MUTANTS_SWITCH_H
 #define COORD_TESTS_MUTANTS_SWITCH_H
 #pragma GCC system_header
@@ -51,6 +51,9 @@ static inline int fault_strikes(int id, int matters)
 
 #define FAULT_TRUE(id, ...)  ((__VA_ARGS__) || fault_strikes(id, 1))
 #define FAULT_FALSE(id, ...) ((__VA_ARGS__) && !fault_strikes(id, 1))
+
+/* A call that is left out does not evaluate its arguments, and always matters. */
+#define FAULT_CALL(id, ...) (fault_strikes(id, 1) ? (void)0 : (void)(__VA_ARGS__))
 
 #define FAULT_BOUND(id, left, op, right)                                             \
     ({                                                                               \
