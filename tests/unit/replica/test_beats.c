@@ -3,6 +3,7 @@
 #include <CUnit/CUnit.h>
 #include <string.h>
 
+#include "coordd/state/state.h"
 #include "tests/support/runner.h"
 #include "tests/unit/replica/cell.h"
 #include "tests/unit/replica/message.h"
@@ -167,6 +168,20 @@ static void test_beats__who_hands_over_answers_none(void)
     cell_free(c);
 }
 
+static void test_beats__that_cannot_be_answered_still_keep_the_session_alive(void)
+{
+    struct cell *c = started(true);
+    int leader = cell_leader(c);
+    struct cell_session s = cell_session(c, leader, 1);
+
+    for (int i = 0; i < 3; i++) {
+        cell_run(c, BEAT_MS);
+        CU_ASSERT_EQUAL(beat(c, &s, &s), NO_ANSWER);
+    }
+    CU_ASSERT_TRUE(state_session_exists(replica_state(c->members[leader].replica), s.session));
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -177,6 +192,7 @@ int main(int argc, char **argv)
         TEST(test_beats__a_leader_without_its_lease_answers_none),
         TEST(test_beats__without_trust_in_clocks_none_is_answered),
         TEST(test_beats__who_hands_over_answers_none),
+        TEST(test_beats__that_cannot_be_answered_still_keep_the_session_alive),
     };
 
     return run_suite("beats", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -173,6 +173,36 @@ static void test_caches__a_session_that_ended_leaves_nothing(void)
     bench_free(b);
 }
 
+/* The leader would go on with the invalidations of a name that it has freed. */
+static void test_caches__a_name_that_all_forget_before_they_are_told_leaves_nothing(void)
+{
+    enum { READERS = 8 };
+    struct bench *b = bench_new(1);
+    struct bench_session readers[READERS];
+
+    b->turn_work = WORK_SEND;
+    bench_restart(b);
+    struct bench_session writer = bench_session(b, READERS + 1);
+    const struct caches *caches = &b->replica->service.caches;
+
+    for (uint8_t i = 0; i < READERS; i++) {
+        readers[i] = keeper_new(b, (uint8_t)(i + 1));
+        CU_ASSERT_EQUAL(keeper_get(b, &readers[i], "/a").cached, 1);
+    }
+    b->keeps_round = true;
+    keeper_put(b, &writer, 1, "/a", "new");
+    for (int i = 0; i < READERS; i++) {
+        CU_ASSERT_FALSE(list_empty(&caches->untold));
+        keeper_say(b, &readers[i], 0, false, true);
+    }
+    CU_ASSERT_TRUE_FATAL(list_empty(&caches->untold));
+    CU_ASSERT_EQUAL(caches->bytes, 0);
+    b->keeps_round = false;
+    bench_run(b, 100);
+    CU_ASSERT_EQUAL(keeper_hear(b, &writer).status, OK);
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -183,6 +213,7 @@ int main(int argc, char **argv)
         TEST(test_caches__what_is_kept_for_nothing_is_forgotten),
         TEST(test_caches__all_that_waited_is_written_in_the_end),
         TEST(test_caches__a_session_that_ended_leaves_nothing),
+        TEST(test_caches__a_name_that_all_forget_before_they_are_told_leaves_nothing),
     };
 
     return run_suite("caches_bounds", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -304,6 +304,108 @@ static void test_terms__timers_are_built_and_freed_in_rounds_that_cost_no_lease_
     cell_free(c);
 }
 
+static void test_terms__all_lock_delays_end_if_a_new_leader_reads_them_in_many_rounds(void)
+{
+    enum { LOCKS = 10, DELAY_MS = 1000 };
+    char path[] = "/a";
+    struct state_delay delay;
+
+    begin(1, false);
+    for (uint8_t nonce = 1; nonce <= LOCKS; nonce++, path[1]++)
+        hold(nonce, path, DELAY_MS);
+    cell_run(c, EXPIRED_MS);
+    int leader = next_leader();
+    const struct service *sv = &c->members[leader].replica->service;
+
+    cell_run(c, SOON_MS);
+    CU_ASSERT_EQUAL(sv->delays.count, LOCKS);
+    cell_run(c, DELAY_MS + SOON_MS);
+    CU_ASSERT_FALSE(state_delay_next(state_of(leader), slice_of(NULL, 0), &delay));
+    CU_ASSERT_EQUAL(sv->delays.count, 0);
+    cell_free(c);
+}
+
+/* It would undo what its client has written at another leader since. */
+static void test_terms__a_write_that_got_no_slot_is_not_proposed_in_a_later_term(void)
+{
+    begin(0, false);
+    c->members[0].cut = true;
+    for (int i = 0; i < SOON_MS; i++) {
+        (void)cell_put(c, 0, "/a", "old");
+        cell_run(c, 1);
+    }
+    CU_ASSERT_TRUE(c->members[0].replica->service.queue.count > 0);
+    cell_run(c, CELL_SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_put_done(c, cell_leader(c), "/a", "new"), ERR_OK);
+    c->members[0].cut = false;
+    cell_run(c, CELL_SETTLE_MS);
+    cell_hand_over(c, cell_leader(c), 0);
+    cell_run(c, SOON_MS);
+    CU_ASSERT_STRING_EQUAL(cell_get(c, 0, "/a", SOON_MS), "new");
+    cell_free(c);
+}
+
+/* The session asks for a cache lease, and reads this node for its cache. */
+static void cache(const struct cell_session *s, char *path)
+{
+    Coord__V1__SessionRequest m = COORD__V1__SESSION_REQUEST__INIT;
+    Coord__V1__Request request = COORD__V1__REQUEST__INIT, *requests = &request;
+    Coord__V1__CacheRequest lease = COORD__V1__CACHE_REQUEST__INIT;
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    Coord__V1__Get get = COORD__V1__GET__INIT;
+
+    get.path = path;
+    read.op_case = COORD__V1__READ__OP_GET;
+    read.get = &get;
+    read.cache = true;
+    request.kind_case = COORD__V1__REQUEST__KIND_READ;
+    request.read = &read;
+    request.seq = lease.stamp = (uint64_t)c->now_ns;
+    m.requests = &requests;
+    m.n_requests = 1;
+    m.cache = &lease;
+    cell_send(c, s->stream, &m.base);
+    cell_run(c, 10);
+}
+
+/* In a later term, the end of a lock delay would take that term's timer away, and be refused. */
+static void test_terms__no_command_that_waits_for_a_cache_outlasts_its_term(void)
+{
+    enum { OWNERS = 10 };
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__Create create = COORD__V1__CREATE__INIT;
+    char path[] = "/e0";
+
+    begin(1, false);
+    const struct service *sv = &c->members[0].replica->service;
+
+    create.path = path;
+    create.ephemeral = true;
+    write.op_case = COORD__V1__WRITE__OP_CREATE;
+    write.create = &create;
+    for (uint8_t nonce = 1; nonce <= OWNERS; nonce++, path[2]++) {
+        struct cell_session owner = cell_session(c, 0, nonce);
+
+        write_in(&owner, 1, &write);
+    }
+    cell_run(c, CELL_SESSION_TTL_MS / 2);
+    struct cell_session reader = cell_session(c, 0, OWNERS + 1);
+
+    cache(&reader, (char *)"/a");
+    for (path[2] = '0'; path[2] < '0' + OWNERS; path[2]++)
+        cache(&reader, path);
+    for (int ms = 0; ms < 2 * CACHE_LEASE_MS && sv->blocked_count < OWNERS; ms++)
+        cell_run(c, 1);
+    for (int ms = 0; ms < 2 * CACHE_LEASE_MS && list_empty(&sv->blocked_own_todo); ms++)
+        cell_run(c, 1);
+    cell_begin_hand_over(c, 0, 1);
+    CU_ASSERT_FALSE(list_empty(&sv->blocked_own_todo));
+    cell_run(c, CELL_SETTLE_MS);
+    CU_ASSERT_EQUAL(cell_leader(c), 1);
+    CU_ASSERT_EQUAL(sv->blocked_count, 0);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -316,6 +418,9 @@ int main(int argc, char **argv)
         TEST(test_terms__no_client_is_admitted_while_the_leases_of_a_rival_epoch_may_last),
         TEST(test_terms__no_client_is_admitted_while_a_seat_of_the_founding_is_missing),
         TEST(test_terms__timers_are_built_and_freed_in_rounds_that_cost_no_lease_time),
+        TEST(test_terms__all_lock_delays_end_if_a_new_leader_reads_them_in_many_rounds),
+        TEST(test_terms__a_write_that_got_no_slot_is_not_proposed_in_a_later_term),
+        TEST(test_terms__no_command_that_waits_for_a_cache_outlasts_its_term),
     };
 
     return run_suite("terms", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -5,6 +5,7 @@
 
 #include "coordd/state/epoch.h"
 #include "coordd/state/keep.h"
+#include "coordd/state/session.h"
 #include "tests/support/runner.h"
 #include "tests/unit/state/lab.h"
 
@@ -221,6 +222,16 @@ static void test_keep__is_bounded(void)
     lab_release(l);
 }
 
+static void test_keep__its_note_outlasts_a_restart(void)
+{
+    begin();
+    OK(lab_acquire(l, A, 1, "/l"));
+    OK(keep(A, 5, "why"));
+    reload();
+    CU_ASSERT_STRING_EQUAL(sessions_find(l->state, KEPT)->keep->note, "why");
+    lab_release(l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -232,6 +243,7 @@ int main(int argc, char **argv)
         TEST(test_keep__a_new_epoch_keeps_it_under_a_new_sequencer),
         TEST(test_keep__forcing_one_grant_invalidates_caches_and_spares_later_grants),
         TEST(test_keep__is_bounded),
+        TEST(test_keep__its_note_outlasts_a_restart),
     };
     return run_suite("state keep", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

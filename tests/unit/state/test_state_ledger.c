@@ -364,6 +364,22 @@ static void test_ledger__removals_are_handed_over_in_bounded_pieces_and_once(voi
     lab_release(&l);
 }
 
+static void test_ledger__the_removals_of_saved_checkpoints_do_not_pile_up(void)
+{
+    struct lab l;
+    int taken = 0;
+    lab_init(&l);
+    uint64_t one = lab_open(&l, 1);
+    state_clean(l.state);
+    CU_ASSERT_EQUAL(lab_end(&l, one), ERR_OK);
+    state_changes_begin(l.state, true);
+    state_take_changes(l.state, SIZE_MAX, count, &taken);
+    CU_ASSERT_TRUE(l.state->ledger.gone.length > 0);
+    state_changes_saved(l.state);
+    CU_ASSERT_EQUAL(l.state->ledger.gone.length, 0);
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -376,6 +392,7 @@ int main(int argc, char **argv)
         TEST(test_state_ledger__its_bytes_come_and_go),
         TEST(test_ledger__checkpoints_that_are_saved_and_lost_in_any_order_miss_no_change),
         TEST(test_ledger__removals_are_handed_over_in_bounded_pieces_and_once),
+        TEST(test_ledger__the_removals_of_saved_checkpoints_do_not_pile_up),
     };
     return run_suite("state ledger", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

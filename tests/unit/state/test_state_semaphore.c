@@ -365,6 +365,30 @@ static void test_semaphore__other_locked_children_keep_no_plain_lock_waiting(voi
     lab_release(l);
 }
 
+/* The end of the node makes the gate due for an admission, and then the gate's lock is freed. */
+static void test_semaphore__the_only_waiter_may_end_together_with_an_ephemeral_permit(void)
+{
+    begin();
+    TAKEN(lab_create(l, 0, "/s", ""));
+    TAKEN(lab_create_ephemeral(l, 1, "/s/permit-1-of-1"));
+    TAKEN(lab_acquire(l, 1, 2, "/s/permit-1-of-1"));
+    WAITS(apply(1, 1));
+    TAKEN(lab_end(l, 1));
+    TAKEN(apply(2, 1));
+    lab_release(l);
+}
+
+/* The answer is stored and hashed, so all servers must give the same. */
+static void test_semaphore__a_refusal_says_that_all_permits_are_held(void)
+{
+    begin();
+    TAKEN(apply(1, 2));
+    TAKEN(apply(2, 2));
+    CU_ASSERT_EQUAL(lab_permit(l, 3, 1, "/s", 2, false), ERR_LOCK_HELD);
+    CU_ASSERT_STRING_EQUAL(l->answer->message, "all 2 permits are held");
+    lab_release(l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -386,6 +410,8 @@ int main(int argc, char **argv)
         TEST(test_semaphore__shared_locks_wait_for_the_delay_of_a_dead_permit),
         TEST(test_semaphore__admissions_resume_when_a_plain_lock_gives_up),
         TEST(test_semaphore__other_locked_children_keep_no_plain_lock_waiting),
+        TEST(test_semaphore__the_only_waiter_may_end_together_with_an_ephemeral_permit),
+        TEST(test_semaphore__a_refusal_says_that_all_permits_are_held),
     };
     return run_suite("state_semaphore", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -254,6 +254,29 @@ static void test_window__a_byzantine_cell_keeps_no_answer_outside_its_records(vo
     ask_for_a_late_answer(true);
 }
 
+static void test_window__an_answer_that_left_it_is_forgotten_when_the_client_has_heard_it(void)
+{
+    enum { WAITS = 2, PUT = WAITS + 1 };
+    struct lab l;
+    struct slice answer;
+
+    lab_init(&l);
+    lab_limit_window(l.state, WAITS);
+    uint64_t holder = lab_open(&l, 1), s = lab_open(&l, 2);
+    for (int i = 1; i <= WAITS; i++) {
+        CU_ASSERT_EQUAL(lab_create(&l, 0, lock_path(i), ""), ERR_OK);
+        CU_ASSERT_EQUAL(lab_acquire(&l, holder, (uint64_t)i, lock_path(i)), ERR_OK);
+        CU_ASSERT_EQUAL(lab_acquire(&l, s, (uint64_t)i, lock_path(i)), LAB_WAITS);
+    }
+    CU_ASSERT_EQUAL(lab_put(&l, s, "/", "x"), ERR_OK);
+    CU_ASSERT_EQUAL(lab_end(&l, holder), ERR_OK);
+    CU_ASSERT_EQUAL(state_session_seq(l.state, s, PUT, &answer), STATE_SEQ_ANSWERED);
+    l.lowest[s] = PUT + 1;
+    CU_ASSERT_EQUAL(lab_put(&l, s, "/", "y"), ERR_OK);
+    CU_ASSERT_EQUAL(state_session_seq(l.state, s, PUT, &answer), STATE_SEQ_REFUSED);
+    lab_release(&l);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -263,6 +286,7 @@ int main(int argc, char **argv)
         TEST(test_window__however_often_the_link_is_lost_nothing_unheard_is_forgotten),
         TEST(test_window__only_later_writes_and_the_clients_word_end_an_answer_that_left_it),
         TEST(test_window__a_byzantine_cell_keeps_no_answer_outside_its_records),
+        TEST(test_window__an_answer_that_left_it_is_forgotten_when_the_client_has_heard_it),
     };
 
     return run_suite("window_edge", cases, sizeof cases / sizeof cases[0], argc, argv);
