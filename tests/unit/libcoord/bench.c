@@ -71,6 +71,7 @@ static void note_send(struct bench *b, const struct client_effect *e)
     if (m->begin_case == COORD__V1__SESSION_REQUEST__BEGIN_ATTACH) {
         b->attaches_count++;
         CHECK(m->attach->session == BENCH_SESSION && m->attach->secret.len == 16);
+        memcpy(b->secret, m->attach->secret.data, sizeof b->secret);
     }
     if (m->n_beats > 0)
         note_beats(b, m->beats, m->n_beats, true);

@@ -46,7 +46,8 @@ struct bench {
     int opens_count, attaches_count, beats_count, connects_count, disconnects_count;
     int beats_inside_count; /* of them: on the session's stream */
     int late_grants_count, sends_count;
-    uint8_t nonce[16]; /* of the last Open, as are the next three */
+    uint8_t secret[16]; /* of the last Attach */
+    uint8_t nonce[16];  /* of the last Open, as are the next three */
     char host[16];
     uint32_t pid;
     bool witnessed;

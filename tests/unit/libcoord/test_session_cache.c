@@ -316,6 +316,20 @@ static void test_session_cache__an_answer_that_waits_for_a_throttled_watch_is_no
     bench_release(b);
 }
 
+/* The leader may have let a write pass between the two leases. */
+static void test_session_cache__a_renewal_that_comes_after_the_lease_has_ended_revives_nothing(void)
+{
+    keep_one();
+    bench_clear(b);
+    bench_beating_ms(b, CLIENT_SESSION_CACHE_ASK_MS);
+    CU_ASSERT_EQUAL(b->cache_requests_count, 1);
+    uint64_t stamp = b->cache.stamp;
+    bench_beating_ms(b, LEASE_MS - CLIENT_SESSION_CACHE_ASK_MS);
+    grant(stamp);
+    CU_ASSERT_FALSE(is_kept("/a"));
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -334,6 +348,7 @@ int main(int argc, char **argv)
         TEST(test_session_cache__only_a_get_that_allows_it_asks_for_a_lease),
         TEST(test_session_cache__an_answer_is_not_kept_unless_its_read_allowed_that),
         TEST(test_session_cache__an_answer_that_waits_for_a_throttled_watch_is_not_kept),
+        TEST(test_session_cache__a_renewal_that_comes_after_the_lease_has_ended_revives_nothing),
     };
     return run_suite("session_cache", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -150,6 +150,14 @@ static void test_session_links__a_session_that_has_shed_its_memory_can_still_be_
     bench_release(b);
 }
 
+static void test_session_links__an_adopted_session_attaches_with_its_secret(void)
+{
+    bench_init_with(b, (struct client_session_config){.session = BENCH_SESSION, .secret = "given"});
+    bench_up(b);
+    CU_ASSERT_STRING_EQUAL((const char *)b->secret, "given");
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -163,6 +171,7 @@ int main(int argc, char **argv)
         TEST(test_session_links__a_keepalive_whose_answer_is_read_late_is_followed_by_the_next),
         TEST(test_session_links__without_endpoints_it_connects_nowhere),
         TEST(test_session_links__a_session_that_has_shed_its_memory_can_still_be_freed),
+        TEST(test_session_links__an_adopted_session_attaches_with_its_secret),
     };
 
     return run_suite("session_links", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -115,6 +115,18 @@ static void test_session_retract__many_large_campaigns_time_out_together(void)
     bench_release(b);
 }
 
+static void test_session_retract__the_caller_can_have_the_value_of_a_grant_cleared(void)
+{
+    Coord__V1__Sequencer sequencer = COORD__V1__SEQUENCER__INIT;
+    sequencer.path = (char *)"/l";
+    sequencer.generation = 5;
+    bench_open(b);
+    bench_step(b, (struct client_event){.kind = CLIENT_EVENT_RETRACT, .grant = &sequencer});
+    CU_ASSERT_EQUAL(b->requests_count, 1);
+    CU_ASSERT_EQUAL(b->requests[0].write, COORD__V1__WRITE__OP_PUT);
+    bench_release(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -124,6 +136,7 @@ int main(int argc, char **argv)
         TEST(test_session_retract__a_throttled_resend_does_not_hide_the_grant),
         TEST(test_session_retract__a_grant_revoked_in_jeopardy_is_cleared),
         TEST(test_session_retract__many_large_campaigns_time_out_together),
+        TEST(test_session_retract__the_caller_can_have_the_value_of_a_grant_cleared),
     };
     return run_suite("session retract", cases, sizeof cases / sizeof cases[0], argc, argv);
 }

@@ -228,6 +228,57 @@ static void test_copy__the_leader_shares_its_table_also_while_writes_never_pause
     solo_end();
 }
 
+static void test_copy__a_new_promise_does_not_hide_forgotten_votes(void)
+{
+    solo_follow(cluster_new(3));
+    solo_restart();
+    solo_run(2 * PAXOS_LEASE_MS_DEFAULT);
+    solo_say(OTHER, (struct message){.kind = MESSAGE_PREPARE,
+                                     .ballot = later_promise().ballot,
+                                     .first_slot = solo.chosen + 1});
+    solo_run(1);
+    CU_ASSERT_EQUAL(solo.machine->promised, later_promise().ballot);
+    say_table(PEER, table(ROLLBACK_CURRENT, (struct position){solo.ballot, solo.chosen + 1}, 3, 0));
+    CU_ASSERT_PTR_NOT_NULL(solo.machine->halted);
+    solo_end();
+}
+
+static void test_copy__a_log_that_is_older_than_the_members_own_table_halts_it(void)
+{
+    solo_follow(cluster_new(3));
+    blob_unref(solo.machine->positions);
+    solo.machine->positions = table(ROLLBACK_CURRENT, later_promise(), 3, 0);
+    solo_restart();
+    CU_ASSERT_PTR_NOT_NULL(solo.machine->halted);
+    solo_end();
+}
+
+static void test_copy__a_candidate_saves_the_promises_that_it_gets(void)
+{
+    solo_follow(cluster_new(5));
+    uint64_t ballot = solo_stand();
+
+    solo_say(OTHER, (struct message){.kind = MESSAGE_PROMISE,
+                                     .ballot = ballot,
+                                     .first_slot = solo.chosen + 1,
+                                     .chosen = solo.chosen});
+    CU_ASSERT_EQUAL(row_of(solo.machine->positions, OTHER).ballot, ballot);
+    solo_end();
+}
+
+static void test_copy__a_leader_that_stops_shares_the_positions_of_its_last_write(void)
+{
+    solo_lead(cluster_new(3));
+    for (int i = 0; i < 2; i++) { /* the first write after a pause is shared at once */
+        CU_ASSERT_TRUE_FATAL(cluster_propose(solo.cluster, SELF, "x"));
+        solo_acknowledge(PEER);
+    }
+    solo_step((struct paxos_event){.kind = PAXOS_EVENT_STOP});
+    CU_ASSERT_EQUAL(row_of(solo_expect(OTHER, MESSAGE_POSITIONS)->positions, PEER).slot,
+                    solo.chosen + 2);
+    solo_end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -240,6 +291,10 @@ int main(int argc, char **argv)
         TEST(test_copy__a_leader_that_was_heard_before_a_link_changed_does_not_shorten_the_wait),
         TEST(test_walls__a_wall_clock_that_steps_back_widens_the_range_and_an_absurd_one_does_not),
         TEST(test_copy__the_leader_shares_its_table_also_while_writes_never_pause),
+        TEST(test_copy__a_new_promise_does_not_hide_forgotten_votes),
+        TEST(test_copy__a_log_that_is_older_than_the_members_own_table_halts_it),
+        TEST(test_copy__a_candidate_saves_the_promises_that_it_gets),
+        TEST(test_copy__a_leader_that_stops_shares_the_positions_of_its_last_write),
     };
 
     return run_suite("solo_copy", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -407,6 +407,30 @@ static void test_leader__one_that_gets_nothing_chosen_says_so_and_then_steps_dow
     solo_end();
 }
 
+static void test_leader__grants_from_before_a_jump_of_its_clock_do_not_count_again(void)
+{
+    solo_lead(cluster_new(5));
+    paxos_set_clock_lead(solo_core(), 10 * NS_PER_S);
+    solo_step((struct paxos_event){.kind = PAXOS_EVENT_ROUND});
+    solo_acknowledge(PEER);
+    CU_ASSERT_FALSE(paxos_lease_valid(solo_core(), solo.cluster->now_ns));
+    solo_acknowledge(OTHER);
+    CU_ASSERT_TRUE(paxos_lease_valid(solo_core(), solo.cluster->now_ns));
+    solo_end();
+}
+
+static void test_leader__it_gives_its_lease_up_when_it_hears_of_its_removal(void)
+{
+    solo_lead(cluster_new_at(3, LEVEL_LATEST));
+    struct cell_config list = solo_next_list(0);
+
+    list.members[SELF] = (struct cell_member){0};
+    solo_hello(PEER, LEVEL_LATEST, LEVEL_LATEST, &list);
+    CU_ASSERT_EQUAL(paxos_role(solo_core()), PAXOS_FOLLOWER);
+    CU_ASSERT_FALSE(paxos_lease_valid(solo_core(), solo.cluster->now_ns));
+    solo_end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -431,6 +455,8 @@ int main(int argc, char **argv)
         TEST(test_leader__a_backlog_from_memory_or_disk_is_sent_within_the_window),
         TEST(test_leader__it_yields_for_lack_of_space_only_after_a_while_and_to_one_with_space),
         TEST(test_leader__one_that_gets_nothing_chosen_says_so_and_then_steps_down),
+        TEST(test_leader__grants_from_before_a_jump_of_its_clock_do_not_count_again),
+        TEST(test_leader__it_gives_its_lease_up_when_it_hears_of_its_removal),
     };
 
     return run_suite("solo_leader", cases, sizeof cases / sizeof cases[0], argc, argv);

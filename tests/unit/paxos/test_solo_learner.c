@@ -160,6 +160,52 @@ static void test_learner__a_member_without_a_state_still_accepts(void)
     solo_end();
 }
 
+/* Leaves the member with a disk from before a change of voters. Returns the new list's version, and
+ * writes the members as a snapshot of the slot solo.chosen has them. */
+static uint64_t miss_a_change(struct buffer *members)
+{
+    static struct backup backup;
+
+    solo_follow(cluster_new_at(3, LEVEL_LATEST));
+    struct cell_config list = solo_next_list(solo.chosen + 1);
+
+    cluster_back_up(solo.cluster, SELF, &backup);
+    solo_say(PEER, with_list(solo_accept(), solo.chosen + 1, solo.ballot, &list));
+    solo_run(1);
+    solo.chosen++;
+    solo_say(PEER, solo_accept());
+    solo_run(1);
+    paxos_put_membership(solo_core(), members);
+    cluster_restore(solo.cluster, SELF, &backup);
+    return list.version;
+}
+
+static void test_learner__the_member_list_of_a_snapshot_is_adopted(void)
+{
+    struct buffer members = BUFFER_INIT;
+    uint64_t version = miss_a_change(&members);
+
+    solo_restart();
+    CU_ASSERT_TRUE(paxos_members(solo_core())->version < version);
+    solo_step((struct paxos_event){
+        .kind = PAXOS_EVENT_INSTALL, .slot = solo.chosen, .bytes = buffer_slice(&members)});
+    CU_ASSERT_EQUAL(paxos_members(solo_core())->version, version);
+    solo_end();
+    buffer_release(&members);
+}
+
+static void test_learner__the_member_list_of_a_checkpoint_replaces_an_older_record(void)
+{
+    struct buffer members = BUFFER_INIT;
+    uint64_t version = miss_a_change(&members);
+
+    solo.machine->floor = solo.chosen;
+    solo.machine->membership = members;
+    solo_restart();
+    CU_ASSERT_EQUAL(paxos_members(solo_core())->version, version);
+    solo_end();
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -173,6 +219,8 @@ int main(int argc, char **argv)
         TEST(test_learner__a_leader_installs_no_snapshot),
         TEST(test_learner__a_snapshot_with_a_damaged_member_list_halts_the_member),
         TEST(test_learner__a_member_without_a_state_still_accepts),
+        TEST(test_learner__the_member_list_of_a_snapshot_is_adopted),
+        TEST(test_learner__the_member_list_of_a_checkpoint_replaces_an_older_record),
     };
 
     return run_suite("solo_learner", cases, sizeof cases / sizeof cases[0], argc, argv);
