@@ -11,7 +11,7 @@ from support.clients import succeed
 
 
 class Page(manual.Page):
-    PAGE = "use/other-languages.md"
+    PAGE: str = "use/other-languages.md"
 
     def test_the_commands(self):
         self.scene(cell.Cell(1))
@@ -25,6 +25,8 @@ class Page(manual.Page):
             self.assertIn('"held":true', self.follow("Service discovery"))
 
     def test_the_lines_for_a_lock_succeed_only_while_it_is_safe(self):
+        state, safe_ms = "", 0
+
         class Answers(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -39,7 +41,7 @@ class Page(manual.Page):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
         top = self.enterContext(tempfile.TemporaryDirectory())
-        _, take, renew, _ = manual.steps_by_heading(self.PAGE)["Other languages"]
+        _, take, renew, _ = manual.steps_by_heading(Page.PAGE)["Other languages"]
         for state, safe_ms, code in ("held", 50000, 0), ("held", 9999, 1), ("waiting", 0, 1), ("jeopardy", 0, 1):
             for step in take, renew:
                 command = step.command.replace(":7470", f":{server.server_port}")

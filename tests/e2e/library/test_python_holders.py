@@ -61,13 +61,13 @@ class Close(Scene):
         self.enterContext(mock.patch("coord._connection.BLOCKS_S", 0.1))
 
     def test_the_grant_of_another_thread_lasts_until_its_release_or_the_threads_end(self):
-        for take, releases in itertools.product((coord.Lock.acquire, coord.Lock.grant), (False, True)):
+        for take, releases in itertools.product(("acquire", "grant"), (False, True)):
             holder, has_it, goes_on = self.connect(ttl=60), threading.Event(), threading.Event()
             lock = holder.lock(self.path)
             self.addCleanup(goes_on.set)
 
             def work():
-                grant = take(lock)
+                grant = getattr(lock, take)()
                 has_it.set()
                 goes_on.wait()
                 if releases:
@@ -144,7 +144,7 @@ class Futures(Scene):
                     with self.assertRaisesRegex(OSError, "mail server"):
                         await call(work)
                     self.assertTrue(ended.pop())
-                self.assertTrue(await c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)))
+                self.assertTrue(await c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)))  # type: ignore[arg-type,return-value]
 
         ended = []
         asyncio.run(main())
@@ -160,7 +160,7 @@ class Futures(Scene):
         async def main():
             async with coord.aio.connect(self.cell.endpoints, ttl=60) as c:
                 with self.assertRaises(coord.LockLost):
-                    await c.once(self.path, YEAR_S, lambda _: [asyncio.create_task(part())])
+                    await c.once(self.path, YEAR_S, lambda _: [asyncio.create_task(part())])  # type: ignore[arg-type,return-value]
                 self.assertTrue(ended)
 
         ended = []

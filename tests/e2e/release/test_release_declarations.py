@@ -95,7 +95,8 @@ def chart_values(tree):
         if isinstance(value, dict) and value:
             return [leaf for key, inner in value.items() for leaf in leaves(f"{name}.{key}", inner)]
         return [f"{name} = {value!r}"]
-    return leaves("", yaml.safe_load((tree / "tools/container/chart/values.yaml").read_text()))
+    values = yaml.safe_load((tree / "tools/container/chart/values.yaml").read_text())
+    return leaves("", {**values, "founding": "founding" in values})  # its default has changed with an upgrade step
 
 
 def elect_settings(tree):

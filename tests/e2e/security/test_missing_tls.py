@@ -34,7 +34,17 @@ class Case(unittest.TestCase):
         self.server.init(self.cell.cell_id, f"1={host}:{self.server.port}")
 
     def seat(self, host):
-        return "--cell", self.cell.cell_id, "--members", f"1={host}:{self.server.port}", "--seat", "1", "--no-wait"
+        return (
+            "--cell",
+            self.cell.cell_id,
+            "--members",
+            f"1={host}:{self.server.port}",
+            "--seat",
+            "1",
+            "--no-wait",
+            "--founding",
+            "empty",
+        )
 
     def assert_refused(self, cause, *options, directory=None):
         """`check` and `serve` give one verdict, and change nothing."""
@@ -190,7 +200,7 @@ class Memory(Case):
         other = cell.Server(1, self.server.port, str(self.top / "cells/other"))
         (self.top / "cells").mkdir()
         other.init("cd" * 16, f"1={other.address}", "other")
-        options = "--cells-dir", str(self.top / "cells")
+        options = "--cells-dir", str(self.top / "cells"), "--default-cell", "test"
         self.serve(*options, *self.secured)
         self.serve("--tls", "off")  # only the first cell
         self.server.kill()
