@@ -95,16 +95,9 @@ _SESSION = "memory of all servers per idle connection with a session"
 
 COMPARISON = Table("comparison", [
     Row(*_WRITE, 0.9, turns=8),
-    Row("one writer beside 100 readers, p50", "write-beside-readers", P50, 0, 18, 6),
     _main(*_WRITES, 7, 35),
     _main(*_WRITERS, 2.2, 35),
     _main("writes, 1,000 clients with 1 each", "write-throughput-1000x1", RATE, 1.7, 60),
-    *_reads(Row(*_READ, 0.7, turns=8)),
-    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0, 25)),
-    *_reads(Row(*_READS, 12, 14)),
-    *_reads(_main(*_READERS, 2, 35)),
-    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 0, 60)),
-    Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
     _main(*_LOCK, 0.5, 20),
     Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, 1.8, 15),
     _main(*_WATCHES, 0.95, 35),
@@ -122,6 +115,16 @@ COMPARISON = Table("comparison", [
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
     Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
+])
+
+READS = Table("reads", [
+    *_reads(Row(*_READ, 0.7, turns=8)),
+    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0, 25)),
+    *_reads(Row(*_READS, 12, 14)),
+    *_reads(_main(*_READERS, 2, 35)),
+    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 0, 60)),
+    Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
+    Row("one writer beside 100 readers, p50", "write-beside-readers", P50, 0, 18, 6),
 ])
 
 USES = Table("uses", [
