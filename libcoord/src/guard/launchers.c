@@ -28,9 +28,7 @@ struct exit_info {
 #define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
 enum { EXIT_INFO_STATUS = 1 << 3 };
 
-/* Returns whether an exit code of 128 + `number` reports a crash. Scripts exit with 128 + N for
- * many other reasons: 141 under pipefail, 129 from git. */
-static bool is_crash(int number)
+bool signal_is_crash(int number)
 {
     static const int crashes[] = {SIGILL,  SIGTRAP, SIGABRT, SIGBUS,  SIGFPE,
                                   SIGKILL, SIGSEGV, SIGXCPU, SIGXFSZ, SIGSYS};
@@ -43,7 +41,7 @@ static bool is_crash(int number)
 int signal_of_status(int status)
 {
     int number = child_code(status) - CODE_SIGNAL;
-    return WIFSIGNALED(status) || is_crash(number) ? number : 0;
+    return WIFSIGNALED(status) || signal_is_crash(number) ? number : 0;
 }
 
 static bool exists(pid_t pid)

@@ -27,6 +27,9 @@ struct launchers {
     int command_signal; /* the signal held to have killed the command, or 0; set by the owner */
 };
 
+/* Returns whether an exit code of 128 + `number` reports a crash. Scripts exit with 128 + N for
+ * many other reasons: 141 under pipefail, 129 from git. */
+bool signal_is_crash(int number);
 /* Returns the signal that ended a process, or the crash that its exit code reports; 0 if it ended
  * by itself. `status` is that of wait(2). */
 int signal_of_status(int status);

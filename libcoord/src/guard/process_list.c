@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,13 +50,27 @@ static void read_status(struct process_list *list, struct process *p)
     FILE *file = opened(list, open_file(p, "status"));
     if (file == NULL)
         return;
-    while (fgets(line, sizeof(line), file) != NULL && sscanf(line, "Threads: %d", &threads) != 1) {
+    while (fgets(line, sizeof(line), file) != NULL &&
+           sscanf(line, "SigCgt: %" SCNx64, &p->handled) != 1) {
+        (void)sscanf(line, "Threads: %d", &threads);
         (void)sscanf(line, "Name: %15[^\n]", p->name);
         (void)sscanf(line, "State: %c", &state);
         (void)sscanf(line, "PPid: %d", &p->listed_parent);
     }
     fclose(file);
     p->is_dead = (state == 'Z' || state == 'X') && threads <= 1;
+}
+
+/* dash and timeout wait in sigsuspend. */
+bool process_list_waits_for_child(const struct process *p)
+{
+    char place[NAME_BYTES];
+    FILE *file = open_file(p, "wchan");
+    if (file == NULL)
+        return false;
+    bool is_known = fgets(place, sizeof(place), file) != NULL;
+    fclose(file);
+    return is_known && (strstr(place, "do_wait") != NULL || strstr(place, "sigsuspend") != NULL);
 }
 
 /* Fills in `p`. Returns false if the process is gone. */

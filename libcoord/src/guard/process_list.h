@@ -21,11 +21,13 @@ struct process {
     pid_t pid, group, session;     /* in our namespace */
     char name[PROCESS_NAME_BYTES]; /* empty if /proc hides it */
     bool is_dead;                  /* all its threads have ended */
+    uint64_t handled;              /* bit N - 1 is set if it has a handler for signal N */
     size_t parent; /* the parent's index in a list of descendants; SIZE_MAX for our own child */
     /* Set by descendants_sort. */
     bool is_guardian, is_in_job;
-    bool is_nested; /* below another guardian */
-    bool is_exempt; /* never part of a job */
+    bool is_nested;  /* below another guardian */
+    bool is_exempt;  /* never part of a job */
+    bool is_awaited; /* set by rest_survey */
 };
 
 struct process_list {
@@ -53,6 +55,8 @@ void process_list_add_either(struct process_list *list, pid_t (*id_of)(pid_t), p
 /* Adds our descendants to an empty list, parents first. Only for a process that has children. */
 void process_list_add_descendants(struct process_list *list);
 
+/* Returns whether the process sleeps until a child ends; false if /proc does not tell. */
+bool process_list_waits_for_child(const struct process *p);
 /* Returns the process's start time in clock ticks since boot, or 0 if it cannot be read. This call
  * can block. */
 uint64_t process_list_start_ticks(const struct process *p);

@@ -4,20 +4,16 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
-#include "libcoord/src/guard/launchers.h"
-#include "libcoord/src/guard/process.h"
 
 enum { REMEMBER_MS = 1000, LINK_BYTES = 64 };
 
@@ -57,6 +53,7 @@ void rest_note_ancestors(struct rest *r, const struct process_list *list, const 
 struct role {
     bool is_excused;       /* it does not keep the job going */
     bool excuses_children; /* nor do its descendants */
+    bool is_filter;        /* it reads from a daemon, or from an excused process */
     unsigned long input;   /* see pipe_at */
 };
 
@@ -109,8 +106,11 @@ static void excuse_readers(struct survey *s, const struct process *writer)
                 pid_set_add(&readers, (pid_t)i + 1);
     }
     closedir(descriptors);
-    for (size_t i = 0; pid_set_at(&readers, i) != 0; i++)
-        excuse(s, (size_t)pid_set_at(&readers, i) - 1, true);
+    for (size_t i = 0; pid_set_at(&readers, i) != 0; i++) {
+        size_t reader = (size_t)pid_set_at(&readers, i) - 1;
+        s->roles[reader].is_filter = true;
+        excuse(s, reader, true);
+    }
     pid_set_release(&readers);
 }
 
@@ -161,43 +161,49 @@ static void excuse_all(struct survey *s, const struct rest *r, const struct pid_
             excuse(s, i, true);
 }
 
-const struct process *rest_find(const struct rest *r, struct process_list *list,
-                                const struct job *job, pid_t skipped)
+static void note_launched(struct rest *r, const struct process_list *list)
+{
+    const struct process *p;
+    pid_set_release(&r->launched);
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++)
+        if (is_daemon(p) && p->parent != SIZE_MAX && process_list_at(list, p->parent)->is_in_job)
+            pid_set_add(&r->launched, p->pid);
+}
+
+const struct process *rest_survey(struct rest *r, struct process_list *list, const struct job *job,
+                                  pid_t skipped)
 {
     struct survey s = {.list = list};
     struct pid_set sessions = {BUFFER_INIT}; /* of the daemons */
-    const struct process *p;
+    struct process *p, *first = NULL;
     for (; (p = process_list_at(list, s.count)) != NULL; s.count++)
         if (is_daemon(p))
             pid_set_add(&sessions, p->session);
     s.roles = check_calloc(s.count + 1, sizeof(*s.roles));
     if (pid_set_at(&sessions, 0) != 0)
         excuse_all(&s, r, &sessions);
-    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++)
-        if (p->is_in_job && !p->is_dead && p->pid != skipped && !s.roles[i].is_excused &&
-            (p->session == job->session || !pid_set_has(&job->pinned, p->session)))
-            break;
+    r->is_busy = false;
+    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++) {
+        if (!p->is_in_job || p->is_dead || p->pid == skipped ||
+            (p->session != job->session && pid_set_has(&job->pinned, p->session)))
+            continue;
+        p->is_awaited = !s.roles[i].is_excused;
+        if (p->is_awaited && first == NULL)
+            first = p;
+        if (!p->is_awaited && !s.roles[i].is_filter && !r->is_busy && process_list_has_time(list))
+            r->is_busy = !process_list_waits_for_child(p);
+    }
+    note_launched(r, list);
     free(s.roles);
     pid_set_release(&sessions);
-    return p;
+    return first;
 }
 
-void rest_note_services(struct rest *r, const struct process_list *list, pid_t skipped)
+bool rest_has_lost_daemon(const struct rest *r)
 {
-    const struct process *p;
-    for (size_t i = 0; (p = process_list_at(list, i)) != NULL; i++)
-        if (p->is_in_job && p->parent == SIZE_MAX && p->pid != skipped)
-            pid_set_add(&r->services, p->pid);
-}
-
-int rest_reap(struct rest *r)
-{
-    int number = 0, status;
     pid_t pid;
-    for (int i = 0; i < REAPED_MAX && (pid = waitpid(-1, &status, WNOHANG)) > 0; i++) {
-        if (number == 0 && pid_set_has(&r->services, pid) && signal_of_status(status) != SIGPIPE)
-            number = signal_of_status(status);
-        pid_set_remove(&r->services, pid);
-    }
-    return number;
+    for (size_t i = 0; (pid = pid_set_at(&r->launched, i)) != 0; i++)
+        if (getsid(pid) < 0)
+            return true;
+    return false;
 }

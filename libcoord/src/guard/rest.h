@@ -22,19 +22,19 @@ struct rest {
         int64_t seen_ns;
     } ancestors[REST_ANCESTORS_MAX];
     size_t ancestors_count;
-    struct pid_set services; /* see rest_note_services */
+    /* At the last survey. */
+    bool is_busy; /* a process that is not awaited is no filter, and does not just wait for a child
+                   */
+    struct pid_set launched; /* the daemons whose launchers still run */
 };
 
 /* After descendants_sort, while the command runs. */
 void rest_note_ancestors(struct rest *r, const struct process_list *list, const struct job *job);
-/* After descendants_sort, once the command has exited. Returns the first process that keeps the job
- * going, or NULL. It is borrowed from the list. `skipped` is a helper of ours. */
-const struct process *rest_find(const struct rest *r, struct process_list *list,
-                                const struct job *job, pid_t skipped);
-
-/* Adds our own children in the job to the services: the processes that stand in for the command. */
-void rest_note_services(struct rest *r, const struct process_list *list, pid_t skipped);
-/* Reaps our children that have ended. Returns a signal that has killed a service, or 0. */
-int rest_reap(struct rest *r);
+/* After descendants_sort, once the command has exited. Marks the processes that keep the job going,
+ * and returns the first, or NULL. It is borrowed from the list. `skipped` is a helper of ours. */
+const struct process *rest_survey(struct rest *r, struct process_list *list, const struct job *job,
+                                  pid_t skipped);
+/* After the launchers were ended. Returns whether one has taken its daemon along, as su does. */
+bool rest_has_lost_daemon(const struct rest *r);
 
 #endif

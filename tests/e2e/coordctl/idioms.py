@@ -96,6 +96,7 @@ TABLE = [
     Idiom(AWAITED, "server & disown; up"),
     Idiom(AWAITED, "timeout 60 server & up"),
     Idiom(AWAITED, "echo | tee >(server); up", in_dash="echo | server & up"),
+    Idiom(AWAITED, "(server; echo stopped) & up; kill $!"),
     Idiom(ENDS, "server & up; exit 1", 1),
     Idiom(ENDS, "trap 'exit 0' TERM; server & up; hold", told=signal.SIGTERM),
 

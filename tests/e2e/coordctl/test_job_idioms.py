@@ -79,7 +79,7 @@ class Idioms:
             if idiom.fate == AWAITED:
                 cell.until(lambda: "waiting for process" in holder.complained(), 20, "coordctl waits")
                 self.assertTrue(cell.is_alive(server) and self.cell.lock("/" + here.name)["holders"])
-                signal.pidfd_send_signal(handle, signal.SIGTERM)
+                signal.pidfd_send_signal(handle, signal.SIGPIPE)  # any other signal fails the job
                 return AWAITED, holder.wait()
             code = holder.wait()
             return fate_of(server, handle), code

@@ -41,7 +41,7 @@ class Lock(WithRest):
         self.begin(f"nohup {WORK} &")
         self.assert_stays_held(self.path)
         os.kill(self.work, signal.SIGKILL)
-        self.assertEqual(self.holder.wait(), 0)
+        self.assertEqual(self.holder.wait(), 137)
         self.assertRegex(self.holder.complained(), rf"\A.*process {self.work} \(\w+\).*setsid.*\n\Z")
 
     def test_a_signal_ends_the_rest_and_is_no_success(self):
@@ -65,13 +65,37 @@ class Lock(WithRest):
                     daemon = self.adopt("pid " + file.read())
                 self.assertIn(f"process {self.work} ", self.holder.complained())
                 os.kill(self.work, signal.SIGKILL)
-                self.assertEqual((self.holder.wait(), cell.is_alive(daemon)), (0, True))
+                self.assertEqual((self.holder.wait(), cell.is_alive(daemon)), (137, True))
 
     def test_a_nested_lock_in_the_background_is_awaited(self):
         self.begin(f"{cell.COORDCTL} lock {self.path}-inner -- {WORK} &")
         self.assert_stays_held(self.path)
         os.kill(self.work, signal.SIGKILL)
-        self.assertEqual(self.holder.wait(), 0)
+        self.assertEqual(self.holder.wait(), 137)
+
+    def test_a_killed_step_fails_the_job(self):
+        step = "sh -c 'ulimit -c 0; echo pid $$; exec sleep 100'"
+        for number, script in (
+            (signal.SIGTERM, f"{step} &"),
+            (signal.SIGTERM, f"cd . && {step} &"),
+            (signal.SIGSEGV, f"{step} | cat &"),
+        ):
+            with self.subTest(script):
+                self.begin(script)
+                os.kill(self.work, number)
+                self.assertEqual(self.holder.wait(), 128 + number)
+
+    def test_a_helper_that_the_script_has_killed_fails_nothing(self):
+        slow = """sh -c 'trap "sleep 0.6; trap - TERM; kill $$" TERM; echo; while :; do sleep 0.05; done'"""
+        for script in (
+            "sleep 100 & trap 'kill $!' EXIT",
+            "sleep 100 & trap 'kill -KILL $!' EXIT",
+            "(sleep 100 & sleep 0.4; kill $!) &",
+            f"read < <(exec {slow}); trap 'kill $!' EXIT",
+            "yes | sleep 0.4 &",
+        ):
+            with self.subTest(script):
+                self.cell.ok("lock", *LONG, self.path, "--", "bash", "-c", script)
 
     def test_a_command_starts_where_a_descriptor_signals_its_owner_at_once(self):
         with failing("eager"):
@@ -103,6 +127,30 @@ class Elect(WithRest):
         os.kill(int(re.search(r"process (\d+)", self.holder.complained())[1]), signal.SIGKILL)
         self.assert_next_is_alone()
         self.assertEqual(self.holder.wait(), 137)
+
+    def test_the_workers_of_a_failed_daemon_end(self):
+        master = f"""bash -c 'trap "exit 3" USR1; "$@" & wait' bash {WORK}"""
+        for script in f"setsid --fork {master}", f"{master} &":
+            with self.subTest(script):
+                self.begin(script)
+                os.kill(int(re.search(r"process (\d+)", self.holder.complained())[1]), signal.SIGUSR1)
+                self.assertEqual(self.holder.wait(), 3)
+                self.assert_next_is_alone()
+
+    def test_neither_a_first_fork_nor_a_failed_side_step_ends_the_daemon(self):
+        for script in (
+            f"""setsid --fork bash -c 'trap "exit 0" USR1; echo $$ >"$0.pid"; "$@" & wait' "$0" {WORK}""",
+            f"""(trap 'exit 1' USR1; while :; do sleep 0.05; done) & echo $! >"$0.pid"; setsid --fork {WORK}""",
+        ):
+            with self.subTest(script):
+                self.begin(script)
+                with open(self.file + ".pid", encoding="ascii") as file:
+                    first = int(file.read())
+                os.kill(first, signal.SIGUSR1)
+                cell.until(lambda: not cell.is_alive(first), 10, "it has exited")
+                self.assert_stays_held(self.path)
+                self.holder.signal(signal.SIGKILL)
+                self.assert_next_is_alone()
 
     def test_a_failed_check_ends_the_daemon(self):
         check = "--check", f"test ! -e {self.file}.sick", "--check-interval", "200ms", "--start-period", "0s"

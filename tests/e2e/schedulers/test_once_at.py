@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import os
 import re
 import signal
 import socket
@@ -243,6 +244,23 @@ class Failures(Scene):
                 (self.folder / "go").touch()
             expected = (143, "", "failed") if is_stopped else (0, "uploaded\n", "ok")
             self.assertEqual((running.wait(), running.said(), self.state()), expected)
+
+    def test_a_launcher_that_is_ended_in_the_middle_of_its_work_leaves_the_tick_due(self):
+        daemon = "setsid sh -c 'echo $$ >pid; exec sleep 100' >/dev/null 2>&1"
+        for launcher, expected in (
+            (f"({daemon} & sleep 100; echo uploaded)", (143, "failed")),
+            (f"({daemon} & trap 'kill $!; wait' TERM; wait)", (143, "failed")),  # as su does
+            (f"cd . && {daemon}", (0, "ok")),
+            (f"({daemon} & wait) | cat", (0, "ok")),
+        ):
+            with self.subTest(launcher):
+                self.setUp()
+                done = self.call(
+                    NIGHTLY, script=f"cd {self.folder}; {launcher} & until [ -s pid ]; do sleep 0.01; done"
+                )
+                if cell.is_alive(pid := int((self.folder / "pid").read_text())):
+                    os.kill(pid, signal.SIGKILL)
+                self.assertEqual((done.returncode, self.state()), expected)
 
     def test_an_ended_background_step_is_reported(self):
         scripts = {"sleep 1000 &": True, "echo | tee >(sleep 1000)": True, "sleep 0.01 & wait": False}
