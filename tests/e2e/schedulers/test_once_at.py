@@ -149,11 +149,13 @@ class Disagreements(Scene):
         )
         self.assertEqual(self.results(*calls), "ran refused ran")
 
-    def test_an_edit_on_one_machine_after_the_other_neither_loses_nor_repeats_a_run(self):
+    def test_an_edited_schedule_takes_effect_at_its_first_tick(self):
         earlier, later = "--once-at=0 2 * * *", "--once-at=0 5 * * *"
+        twice, thrice = "--once-at=0 9,17 * * *", "--once-at=0 9,12,20 * * *"
         for calls, expected in (
-            ([("11T02:00Z", earlier), ("11T03:00Z", NIGHTLY), ("12T02:00Z", earlier)], "ran refused ran"),
-            ([("10T05:00Z", later), ("11T03:00Z", NIGHTLY), ("12T05:00Z", later)], "refused ran ran"),
+            ([("11T02:00Z", earlier), ("12T02:00Z", earlier)], "ran ran"),
+            ([("10T05:00Z", later), ("11T05:00Z", later)], "ran ran"),
+            ([("11T09:00Z", twice), ("11T12:00Z", thrice), ("11T20:00Z", thrice)], "ran ran ran"),
             ([("10T04:00Z", "--once-at=@hourly"), ("10T05:00Z", "--once-at=@hourly")], "ran ran"),
         ):
             self.setUp()

@@ -82,15 +82,14 @@ static bool must_yield(const struct job_call *call, const struct job_record *r, 
     bool has_same_period = call->next_ms - call->tick_ms == r->next_ms - r->last.tick_ms;
     bool is_same_schedule = r->schedule != 0 ? r->schedule == call->schedule : has_same_period;
     bool repeats_last = call->tick_ms - r->last.tick_ms <= r->next_ms - call->tick_ms;
+    if (!is_same_schedule)
+        return false; /* it was edited */
     if (!is_due)
-        return is_same_schedule;
+        return true;
     if (r->last.tick_ms > r->success.tick_ms && call->tries_max == 0)
         return false; /* it takes over a run that has failed */
-    if (repeats_last)
-        return is_same_schedule || has_same_period;
-    /* It stands for the next run. An edit brings that forward, but another zone only makes it up.
-     */
-    return is_same_schedule && now_ms < r->next_ms + SKEW_MS_MAX;
+    /* Otherwise it stands for the next run, which it may only make up. */
+    return repeats_last || now_ms < r->next_ms + SKEW_MS_MAX;
 }
 
 enum job_verdict job_decide(const struct job_call *call, const struct job_record *r, int64_t now_ms)
