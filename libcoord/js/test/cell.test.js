@@ -134,14 +134,32 @@ testWithCell("promises that the work returns end before the release", async (cel
       await cell.put("/sent", "", { ifHeld: grant });
       wasHeld = !grant.signal.aborted;
     };
-    await assert.rejects(
-      call((grant) => [1, fail(), new Set([write(grant)])]),
-      /mail server/,
-    );
-    assert.ok(wasHeld);
+    const shapes = [
+      (...parts) => [1, ...parts],
+      (...parts) => new Set(parts),
+      (a, b) => new Map([[a, b]]),
+      (a, b) => ({ a, b }),
+    ];
+    for (const shape of shapes) {
+      wasHeld = false;
+      await assert.rejects(
+        call((grant) => shape(fail(), write(grant))),
+        /mail server/,
+      );
+      assert.ok(wasHeld);
+    }
   }
   assert.equal(await cell.once("/parts", year, () => [Promise.resolve()]), true);
   assert.equal(await cell.once("/parts", year, assert.fail), false);
+});
+
+testWithCell("the data that the work returns is left alone", async (cell) => {
+  const guarded = Object.defineProperty({}, "field", { enumerable: true, get: assert.fail });
+  const rows = [Object.defineProperty([], 0, { get: assert.fail })];
+  for (const data of [rows, guarded, { query: { then: assert.fail } }, null]) {
+    assert.equal(await cell.withLock("/data", () => data), data);
+  }
+  assert.deepEqual([...(await cell.withLock("/data", () => [1, 2].values()))], [1, 2]);
 });
 
 test("an unknown option is refused before anything is sent", async () => {
