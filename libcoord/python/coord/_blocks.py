@@ -1,7 +1,7 @@
 """Decides which holders keep their locks when their cell is closed.
 
 A close releases no lock under a block that can still run, unless that block has called close() itself. Without a
-block, the same holds for the thread or task that has acquired the lock, for as long as it lives.
+block, the same holds for the thread, task or pool's job that has acquired the lock, for as long as it lives.
 
 Such a holder is told of the close at once. The session stays open until the last one has released or ended."""
 

@@ -24,6 +24,14 @@ class Caller:
         runner = self.runner()
         return runner is None or (isinstance(runner, asyncio.Task) and (runner.done() or runner.get_loop().is_closed()))
 
+    @property
+    def is_finished_job(self) -> bool:
+        """The jobs of a pool with one thread share their grants, so there the thread must be idle."""
+        thread = self.runner()
+        if self.job is None or not isinstance(thread, threading.Thread):
+            return False
+        return not _introspection.may_run(thread, None if self.is_sole_worker else self.job)
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Caller) and self.runner is other.runner and self.job == other.job
 

@@ -1,38 +1,61 @@
 """Waits for the futures that work under a lock returns, because that work has only begun.
 
+Only the result and its direct items count, so large data costs little. The same holds for the result of each future.
+
 All of them end before the first failure is raised. Otherwise the rest would run on after the release."""
 
 import asyncio
 import collections
 import concurrent.futures
 import inspect
+import itertools
 import sys
-from collections.abc import Iterator
-from typing import Any
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any, TypeVar, cast
+
+from ._introspection import futures_behind
+
+T = TypeVar("T")
 
 UNFINISHED_WORK = "work: must not be a generator, and an async function needs a cell of coord.aio"
 
+# Other iterables may run the user's code, or be used up.
+_COLLECTIONS: tuple[type, ...] = list, tuple, set, frozenset, collections.deque, type({}.keys()), type({}.values())
+_SUBMITTERS = "submit", "apply_async", "create_task", "ensure_future"
+
+
+def _items_of(result: object) -> Iterable[object]:
+    if isinstance(result, dict):
+        return itertools.chain(dict.keys(result), dict.values(result))
+    if inspect.isgenerator(result):
+        return _items_of(futures_behind(result))
+    return cast(Iterable[object], result) if isinstance(result, _COLLECTIONS) else (result,)
+
+
+def _is_future(kind: type) -> bool:
+    pools = sys.modules.get("multiprocessing.pool")
+    kinds = concurrent.futures.Future, types.CoroutineType, *([pools.AsyncResult] if pools else [])
+    return issubclass(kind, kinds) or hasattr(kind, "_asyncio_future_blocking")  # the mark of asyncio.isfuture
+
+
+def _submits(result: object) -> bool:
+    """Whether it is `map(pool.submit, ...)` or the like, which submits nothing until it is iterated."""
+    return type(result) is map and getattr(result.__reduce__()[1][0], "__name__", "") in _SUBMITTERS
+
 
 class _Search:
-    """Finds the futures in results, and in the collections among them. It yields each future once."""
+    """Finds the futures in results. It yields each future once."""
 
     def __init__(self) -> None:
         self._seen: dict[int, object] = {}  # the values keep their ids in use
-        pools = sys.modules.get("multiprocessing.pool")
-        self._kinds: tuple[type, ...] = (concurrent.futures.Future, *([pools.AsyncResult] if pools else []))
 
     def futures_in(self, result: object) -> Iterator[Any]:
-        rest: collections.deque[Any] = collections.deque([result])
-        while rest:
-            item = rest.popleft()
-            is_future = isinstance(item, self._kinds) or asyncio.isfuture(item) or inspect.iscoroutine(item)
-            if not (is_future or isinstance(item, (list, tuple, set, frozenset, dict))) or id(item) in self._seen:
-                continue
-            self._seen[id(item)] = item
-            if is_future:
+        kinds = set(filter(_is_future, set(map(type, _items_of(result)))))  # no Python code runs for each item
+        for item in list(_items_of(result)) if kinds else ():
+            if type(item) in kinds and id(item) not in self._seen:
+                self._seen[id(item)] = item
                 yield item
-            else:
-                rest.extend((*item, *item.values()) if isinstance(item, dict) else item)
 
 
 def _outcome(future: Any) -> object:
@@ -45,8 +68,11 @@ def _outcome(future: Any) -> object:
     return future.result() if hasattr(future, "result") else future.get()
 
 
-def finish(result: object) -> None:
-    """Blocks until the futures in `result` have ended, and those in their results."""
+def finish(result: T) -> T:
+    """Blocks until the futures in `result` have ended, and those in their results. Returns `result`, or
+    a new iterator over the futures of a lazy `map`."""
+    if _submits(result):
+        return cast(T, iter(finish(list(cast(Any, result)))))
     search, failures = _Search(), []
     futures = collections.deque(search.futures_in(result))
     while futures:
@@ -56,6 +82,7 @@ def finish(result: object) -> None:
             failures.append(failure)
     if failures:
         raise failures[0]
+    return result
 
 
 async def _end_of(future: Any) -> None:
@@ -70,8 +97,10 @@ async def _end_of(future: Any) -> None:
         await asyncio.to_thread(future.wait)
 
 
-async def finish_in_task(result: object) -> None:
+async def finish_in_task(result: T) -> T:
     """Like finish(). A cancellation is passed on to the futures, and raised when they have ended."""
+    if _submits(result):
+        return cast(T, iter(await finish_in_task(list(cast(Any, result)))))
     search = _Search()
     failures: list[BaseException] = []
     futures = collections.deque(search.futures_in(result))
@@ -93,3 +122,4 @@ async def finish_in_task(result: object) -> None:
         raise
     if failures:
         raise failures[0]
+    return result

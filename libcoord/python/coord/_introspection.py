@@ -99,9 +99,20 @@ _POOL_FUNCTIONS = {function for _, function in _POOLS}
 def current_job() -> object:
     """Identifies the pool's job that this thread runs; None outside a pool. A pool's thread works for
     one stranger after another. Fallback: every call counts as another job."""
-    if not HAS_FRAMES:
-        return object()
-    job, frame = None, _getframe(1)
+    return _job_below(_getframe(1)) if HAS_FRAMES else object()
+
+
+def may_run(thread: threading.Thread, job: object) -> bool:
+    """Whether the thread still runs that job of its pool, or with None any job. Fallback: True."""
+    frames = _private(sys, "_current_frames")
+    if frames is None or not HAS_FRAMES:
+        return True
+    present = _job_below(frames().get(thread.ident))
+    return present is not None and job in (None, present)
+
+
+def _job_below(frame: Frame) -> object:
+    job = None
     while frame is not None:
         if (function := frame.f_code.co_name) in _POOL_FUNCTIONS:
             if variable := _POOLS.get((frame.f_globals.get("__name__", ""), function)):
@@ -135,6 +146,16 @@ def is_sole_worker(thread: threading.Thread) -> bool:
     return pool is not None and not any(
         other is not thread and type(other) is type(thread) and _pool_of(other) is pool
         for other in threading.enumerate())
+
+
+def futures_behind(generator: Any) -> object:
+    """The futures whose outcomes a generator of Executor.map() or as_completed() yields, or None for another generator.
+    Iterating would use it up, and cancel the others after a failure. Fallback: None, as for any iterator."""
+    frame = _private(generator, "gi_frame")
+    if frame is None or not frame.f_globals.get("__name__", "").startswith("concurrent.futures."):
+        return None
+    variables = frame.f_locals
+    return futures_behind(variables["iterable"]) if "iterable" in variables else variables.get("fs")
 
 
 # ---- the mutex ----

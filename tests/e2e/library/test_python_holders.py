@@ -2,6 +2,7 @@
 """A Python lock does not pass on while its holder may still work: after force, a close, or a returned future."""
 
 import asyncio
+import collections
 import concurrent.futures
 import contextlib
 import itertools
@@ -101,6 +102,32 @@ class Close(Scene):
         for take in coord.aio.Lock.acquire, coord.aio.Lock.grant:
             asyncio.run(main(take))
 
+    def test_the_grant_of_a_pools_job_ends_with_that_job(self):
+        others = self.enterContext(multiprocessing.pool.ThreadPool(2))
+        alone = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        for run in others.apply, lambda job: self.pool.submit(job).result(), lambda job: alone.submit(job).result():
+            holder = self.connect(ttl=60)
+            run(holder.lock(self.path).grant)
+            holder.close()
+            self.assert_passes_on()
+
+    def test_the_grant_of_a_pools_only_thread_lasts_through_a_later_job(self):
+        alone = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        holder, works, goes_on = self.connect(ttl=60), threading.Event(), threading.Event()
+        self.addCleanup(goes_on.set)
+
+        def work():
+            works.set()
+            goes_on.wait()
+
+        alone.submit(holder.lock(self.path).grant)
+        alone.submit(work)
+        self.assertTrue(works.wait(WAIT_S))
+        holder.close()
+        self.assert_held()
+        goes_on.set()
+        self.assert_passes_on()
+
     def test_the_callers_own_grant_ends_at_once(self):
         holder = self.connect(ttl=60)
         holder.lock(self.path).acquire()
@@ -122,10 +149,17 @@ class Futures(Scene):
         ended.append(True)
 
     def test_the_work_ends_with_its_last_future(self):
+        def parts(ended):
+            return self.fail_now, lambda: self.step(ended)
+
         others = self.enterContext(multiprocessing.pool.ThreadPool(1))
         shapes = (
             lambda ended: self.pool.submit(lambda: (self.step(ended), self.fail_now())),
-            lambda ended: [self.pool.submit(self.fail_now), {others.apply_async(self.step, [ended]): "a key"}],
+            lambda ended: {others.apply_async(self.step, [ended]): self.pool.submit(self.fail_now)},
+            lambda ended: dict(enumerate(map(self.pool.submit, parts(ended)))).values(),
+            lambda ended: collections.deque(map(self.pool.submit, parts(ended))),
+            lambda ended: map(self.pool.submit, parts(ended)),
+            lambda ended: self.pool.map(lambda part: part(), parts(ended)),
         )
         for call, shape in itertools.product(self.calls(self.connect()), shapes):
             ended = []
@@ -133,6 +167,27 @@ class Futures(Scene):
             self.assertTrue(ended)
         for is_due in True, False:
             self.assertEqual(self.c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)), is_due)
+
+    def test_once_runs_a_lazy_map(self):
+        with self.assertRaisesRegex(OSError, "mail server"):
+            self.c.once(self.path, YEAR_S, lambda _: map(lambda part: self.pool.submit(part), [self.fail_now]))
+        self.assertTrue(self.c.once(self.path, YEAR_S, lambda _: self.pool.map(str, [1])))
+
+    def test_the_caller_gets_its_iterators_whole(self):
+        locked = self.c.lock(self.path)(lambda result: result)
+        processes = self.enterContext(concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")))
+        for result in iter([1, 2]), (n for n in (1, 2)), self.pool.map(int, "12"), processes.map(int, "12"):
+            self.assertEqual(list(locked(result)), [1, 2])
+        self.assertRaises(ValueError, locked, processes.map(int, "x"))
+        self.assertEqual(next(locked(map(str, itertools.count()))), "0")
+        self.assertEqual([future.result() for future in locked(map(self.pool.submit, [int, str]))], [0, ""])
+
+    def test_the_rows_of_a_result_are_not_searched(self):
+        class Row(list):
+            __iter__ = self.fail
+
+        rows = [Row()]
+        self.assertIs(self.c.lock(self.path)(lambda: rows)(), rows)
 
     def test_async_work_ends_with_its_last_future(self):
         async def work():
