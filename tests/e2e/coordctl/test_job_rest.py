@@ -27,7 +27,7 @@ class WithRest(WithWork):
         for name, disturb, code in (
             ("force", lambda: self.cell.ok("unlock", "--force", self.path), 76),
             ("kill", lambda: self.holder.signal(signal.SIGKILL), -signal.SIGKILL),
-            ("guardian", lambda: os.kill(min(children(self.holder.process.pid)), signal.SIGKILL), 76),
+            ("guardian", lambda: os.kill(children(self.holder.process.pid)[0], signal.SIGKILL), 76),
         ):
             with self.subTest(name):
                 self.begin(script, "--ttl", "8s")

@@ -88,7 +88,7 @@ class Close(Scene):
                 has_it = asyncio.Event()
 
                 async def work():
-                    await asyncio.wait_for(take(holder.lock(self.path)), WAIT_S)
+                    await asyncio.wait_for(getattr(holder.lock(self.path), take)(), WAIT_S)
                     has_it.set()
                     await asyncio.Event().wait()
 
@@ -99,7 +99,7 @@ class Close(Scene):
             await asyncio.wait([task])
             self.assert_passes_on()
 
-        for take in coord.aio.Lock.acquire, coord.aio.Lock.grant:
+        for take in "acquire", "grant":
             asyncio.run(main(take))
 
     def test_the_grant_of_a_pools_job_ends_with_that_job(self):
@@ -199,7 +199,7 @@ class Futures(Scene):
                     with self.assertRaisesRegex(OSError, "mail server"):
                         await call(work)
                     self.assertTrue(ended.pop())
-                self.assertTrue(await c.once(self.path, YEAR_S, lambda _: self.pool.submit(int)))  # type: ignore[arg-type,return-value]
+                self.assertTrue(await c.once(self.path, YEAR_S, lambda _: asyncio.sleep(0, self.pool.submit(int))))
 
         ended = []
         asyncio.run(main())
@@ -215,7 +215,7 @@ class Futures(Scene):
         async def main():
             async with coord.aio.connect(self.cell.endpoints, ttl=60) as c:
                 with self.assertRaises(coord.LockLost):
-                    await c.once(self.path, YEAR_S, lambda _: [asyncio.create_task(part())])  # type: ignore[arg-type,return-value]
+                    await c.once(self.path, YEAR_S, lambda _: asyncio.sleep(0, [asyncio.create_task(part())]))
                 self.assertTrue(ended)
 
         ended = []
