@@ -22,6 +22,7 @@
 #include "coordd/state/acl.h"
 #include "coordd/storage/joining.h"
 #include "coordd/storage/memory_mark.h"
+#include "coordd/storage/stage.h"
 
 enum { TRIAL_INCARNATION = 1 };
 
@@ -252,7 +253,9 @@ int seat_directory_found(const struct serve_config *config, const struct store_o
 {
     struct newest_backup b;
     int status = COORDD_EXIT_OK;
-    if (!newest_backup_load(config, &b, f->why)) {
+    /* A seat that cannot make its directory holds an order up before any seat founds the cell. */
+    if ((f->is_ordered && stage_prepare(config->dir, f->why, sizeof f->why) != STORE_OK) ||
+        !newest_backup_load(config, &b, f->why)) {
         f->backup.rank = SEAT_BACKUP_UNREAD;
         return status;
     }

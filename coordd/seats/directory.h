@@ -28,7 +28,7 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 
 struct founding {
     struct seat_backup backup; /* in: as reported; out: the newest backup */
-    bool only_reads, skips_wait;
+    bool only_reads, is_ordered, skips_wait;
     struct seat_contents contents; /* out */
     struct backup_names names;     /* out */
     struct founding_status status; /* set once `done` is true */

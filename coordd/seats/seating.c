@@ -367,10 +367,11 @@ static void wait_for_seats(struct seating *m, uint32_t mask)
 
 static void begin_founding(struct seating *m, bool only_reads)
 {
+    enum seat_order order = seat_order_of(&m->seat, m->pass.reports);
     m->founding = (struct founding){.backup = m->seat.own.backup,
                                     .only_reads = only_reads,
-                                    .skips_wait = seat_order_of(&m->seat, m->pass.reports) ==
-                                                  ORDER_FOUND_WITHOUT_WAIT};
+                                    .is_ordered = order != ORDER_NONE,
+                                    .skips_wait = order == ORDER_FOUND_WITHOUT_WAIT};
     begin_task(m, seating_task_found);
 }
 
@@ -428,17 +429,18 @@ static void wait_for_operator(struct seating *m)
         return;
     }
     bool has_tls = c->tls.mode != TLS_OFF, has_file = c->file[0] != '\0';
+    bool names_keys = has_file && has_tls && c->tls.dir[0] != '\0';
     (void)snprintf(
         so, sizeof so,
         "if the cell has served before, first check that its data volumes are mounted. "
         "Otherwise run `coordctl found`; or on one seat only, run `coordd restore --first --dir "
-        "%.256s --seat %u --address %s%s%.256s "
+        "%.256s --seat %u --address %s%s%.256s%s%.256s "
         "FILE`, with --after EPOCH for --first if an epoch began after the backup",
         c->dir, c->seat, c->seating.seats[c->seating.own].address,
         has_file  ? " --config "
         : has_tls ? " --old-stopped"
                   : "",
-        c->file);
+        c->file, names_keys ? " --tls-dir " : "", names_keys ? c->tls.dir : "");
     postpone_founding(m, "all seats are empty, and founding = never", so);
 }
 

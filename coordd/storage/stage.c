@@ -209,6 +209,11 @@ bool stage_has_member(const char *directory)
     return used;
 }
 
+enum store_result stage_prepare(const char *directory, char *why, size_t why_bytes)
+{
+    return directory_make(directory, why, why_bytes);
+}
+
 enum store_result stage_check_unused(const char *directory, char *why, size_t why_bytes)
 {
     if (!stage_has_member(directory) && !has(directory, JOINING_FILE))

@@ -25,6 +25,8 @@ MUST_USE enum store_result stage_replace(const char *directory, stage_fill *fill
                                          char *why, size_t why_bytes);
 /* Moves a member's files to a STAGE_KEPT subdirectory, all or none. Takes the lock itself. */
 MUST_USE enum store_result stage_set_aside(const char *directory, char *why, size_t why_bytes);
+/* Makes the directory, if it is missing, and puts nothing into it. */
+MUST_USE enum store_result stage_prepare(const char *directory, char *why, size_t why_bytes);
 /* Finishes an interrupted replacement, which may leave no member. Takes the lock itself. */
 void stage_resume(const char *directory);
 /* Deletes a member's files, and then the file `last`. The caller holds the lock. */

@@ -134,7 +134,7 @@ class Copies(Case):
             server.stop()
         c.copy_all()
         self.waits_on_copies(c)
-        self.assertIn("delete the file `positions`", c.server(2).said())
+        self.assertIn("file `positions` and restart it", c.server(2).said())
         os.unlink(c.server(2).directory + "/positions")
         c.server(2).stop()
         c.start()

@@ -7,7 +7,7 @@ import shutil
 import time
 import unittest
 
-from support import byzantine, cell, jute, relays
+from support import byzantine, cell, gateways, jute, relays
 from support.memory_cell import DiskCell, MemoryCell, grant, says, token
 
 
@@ -57,6 +57,13 @@ class Init(unittest.TestCase):
                 self.assertEqual(done.returncode, 69, done.stderr)
             c.kill_all()
 
+    def test_a_hold_of_the_level_does_not_skip_the_wait(self):
+        c = self.enterContext(cell.Cell(1))
+        self.make_again(c)
+        for _ in range(2):
+            done = cell.run([cell.COORDD, "serve", "--dir", c.servers[0].directory, "--level-after", "never"])
+            self.assertEqual((done.returncode, "init --no-wait" in done.stderr), (2, True))
+
     def test_a_shorter_wait_ends_and_a_restore_goes_on_from_there(self):
         c = self.enterContext(cell.Cell(1))
         self.make_again(c, "--wait", "2s")
@@ -100,7 +107,7 @@ class Init(unittest.TestCase):
         ).split()
         self.assertGreater(int(after[0]), int(before.split(":")[3]))
         self.assertGreater(int(after[1]), started_ms + 5000)
-        self.assertIn("earlier epoch", c.ctl("check", before).stderr)
+        self.assertEqual(c.ctl("check", before).returncode, 1)
 
 
 class Seats(unittest.TestCase):
@@ -127,6 +134,9 @@ class Seats(unittest.TestCase):
         relays.init(c)
         with relays.Relay(c) as relay, jute.Client(relay.port, 30000) as client:
             self.assertEqual(client.timeout_ms, 4000)
+        with gateways.Gateway(c) as gateway:
+            self.assertIn("grants at most 4000", repr(gateway.claim("/web").expect(400)))
+            gateway.hold("/web", ttl_ms=4000)
 
     def test_no_wait_and_a_founding_by_an_operator_bound_no_lease(self):
         self.assertEqual(self.lease_ms(self.enterContext(MemoryCell(1))), 12000)
