@@ -27,7 +27,7 @@ function checkOptions(kind, options) {
     throw new CoordError("INVALID", "options: must be an object");
   const known = OPTIONS[kind];
   for (const name in options) {
-    if (!known.includes(name))
+    if (options[name] !== undefined && !known.includes(name))
       throw new CoordError("INVALID", `${name}: is no option here; use ${known.join(", ")}`);
   }
   return options;
