@@ -20,9 +20,7 @@ class Page(manual.Page):
         self.follow("Configuration and watches")
         self.follow("Kept locks")
         self.assertEqual(self.cell.json("locks", "/")["locks"], [])
-        with self.cell.begin("register", "/services/api/one", "10.0.0.7:8080"):
-            cell.until(lambda: self.cell.ctl("get", "/services/api/one").returncode == 0, 10, "it is registered")
-            self.assertIn('"held":true', self.follow("Service discovery"))
+        self.assertIn('"held":true', self.follow("Register a service"))
 
     def test_the_lines_for_a_lock_succeed_only_while_it_is_safe(self):
         state, safe_ms = "", 0

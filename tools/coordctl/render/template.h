@@ -25,6 +25,7 @@ struct tag {
     size_t end;          /* the index of the next tag after this one and its body */
     bool is_list;        /* of a section: the node's own content does not count */
     bool had_children;   /* of a section with a path: its node had some in a version */
+    bool was_transient;  /* of such a section: its node last existed only for locks below it */
     bool false_is_value; /* of a section that prints its node, and of its inverted counterpart */
     size_t parent;       /* of a section: the index of the enclosing one, or 0 */
     size_t from, to;     /* of a section: its offsets in the template's text */
