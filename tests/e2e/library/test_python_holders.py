@@ -105,7 +105,11 @@ class Close(Scene):
     def test_the_grant_of_a_pools_job_ends_with_that_job(self):
         others = self.enterContext(multiprocessing.pool.ThreadPool(2))
         alone = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
-        for run in others.apply, lambda job: self.pool.submit(job).result(), lambda job: alone.submit(job).result():
+        for run in (
+            lambda job: others.apply(job),
+            lambda job: self.pool.submit(job).result(),
+            lambda job: alone.submit(job).result(),
+        ):
             holder = self.connect(ttl=60)
             run(holder.lock(self.path).grant)
             holder.close()
