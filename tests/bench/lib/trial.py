@@ -123,8 +123,9 @@ class Trial:
     def _findings(self) -> list[dict]:
         assert isinstance(self.servers, Coord)
         # Its exit status only repeats what the findings say.
-        return json.loads(run([*self.network.enter[OPERATOR], "sh", "-c", '"$@" || true', "sh",
-                               *self.servers.ctl("doctor", "--strict", "--json")], READY_S))["findings"]
+        found = json.loads(run([*self.network.enter[OPERATOR], "sh", "-c", '"$@" || true', "sh",
+                                *self.servers.ctl("doctor", "--strict", "--json")], READY_S))["findings"]
+        return [finding for finding in found if finding["check"] != "tls"]  # these cells have tls = off
 
     def _consult(self, row: Row, culprits: Sequence[int], replaced: Callable[[], bool]) -> tuple[str, bool]:
         """What doctor says, and whether that is right."""
