@@ -2,8 +2,8 @@
 """Commands without a session find the leader as sessions do, and stay with it."""
 
 import contextlib
-import signal
 import unittest
+from collections.abc import Callable
 
 from support import cell, metrics, outside
 from support.forwarding import Forwarder
@@ -27,23 +27,31 @@ class Swallower(Forwarder):
                 sink.sendall(b"" if self.word in data else data)
 
 
+class Tripwire(Forwarder):
+    """Runs the action once, before it passes on the first request for a folder in the middle of the tree."""
+
+    action: Callable[[], None] | None = None
+
+    def _pump(self, source, sink, lost):
+        with source, contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                if b"/app/500" in data and (action := self.action):
+                    self.action = None
+                    action()
+                sink.sendall(data)
+
+
 class Follow(unittest.TestCase):
     def test_a_silent_leader_costs_a_listing_one_pause(self):
         own = self.enterContext(metrics.Plain(3))
         fill(own, 3 * FOLDERS)
-
-        def interrupted_listing():
-            leader = own.leader()
-            before = metrics.scrape(leader)['coord_requests_total{kind="read"}']
-            command = self.enterContext(own.begin("--endpoints", f"{leader.address},{own.endpoints}", "ls", "-R", "/app"))
-            cell.until(lambda: metrics.scrape(leader)['coord_requests_total{kind="read"}'] > before + 10, 10, "it has begun")
-            command.process.send_signal(signal.SIGSTOP)
-            return command.process.poll() is None and (leader, command)
-        leader, command = cell.until(interrupted_listing, 20, "a listing is under way")
-        leader.pause()
-        command.signal(signal.SIGCONT)
+        leader, port = own.leader(), cell.free_ports(1)
+        tunnel = self.enterContext(contextlib.closing(Tripwire(port, leader.port)))
+        tunnel.action = leader.pause
+        command = self.enterContext(own.begin("--endpoints", f"127.0.0.1:{port},{own.endpoints}", "ls", "-R", "/app"))
         self.assertEqual(command.wait(), 0, command.complained())  # too short for a pause in each request
         self.assertEqual(len(command.lines()), 2 * 3 * FOLDERS)
+        self.assertIsNone(tunnel.action, "the leader was paused during the listing")
 
     def test_a_write_without_an_answer_is_not_sent_again(self):
         own = self.enterContext(cell.Cell(1))

@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import time
 
 from support import byzantine, cell, manual, secure
 
@@ -78,6 +79,8 @@ class Page(manual.Page):
         self.use(own.tls)
         own.admit(own.ok("cert", "pin", own.tls), 1)
         self.names.update({"EPOCH": "$(date +%s)", "local,": f"{own.name},"})
+        begun_s = int(time.time())
+        cell.until(lambda: int(time.time()) > begun_s, 10, "the second in which the cell began is over")
         self.follow("Backup and restore")
         own.kill_all()
         first = own.server(1)
