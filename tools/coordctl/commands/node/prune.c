@@ -1,62 +1,37 @@
 /* prune.c - see prune.h. */
 #include "tools/coordctl/commands/node/prune.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 
+#include "tools/coordctl/cli/commits.h"
 #include "tools/coordctl/commands/node/stats.h"
-
-/* A session's writes take effect in order, so a parent need not wait for the answer about its
- * children. The window doubles after each round without an error, so a refusal among the first
- * nodes stops the command before it has deleted later ones. */
-enum { IN_FLIGHT_MAX = 16 };
-
-struct commit {
-    sem_t *answered;
-    size_t parts_count;
-    coord_error error;
-};
 
 struct pruning {
     struct cell *cell;
     coord_txn *txn; /* owned; NULL while no delete waits */
     size_t parts_count, deleted_count;
-    struct commit commits[IN_FLIGHT_MAX];
-    size_t in_flight, window;
-    sem_t answered;
+    struct commits commits;
+    size_t sent_counts[COMMITS_MAX]; /* the parts of each transaction of the round */
 };
-
-static void on_commit(void *context, const coord_result *result)
-{
-    struct commit *c = context;
-    c->error = result->error;
-    sem_post(c->answered);
-}
 
 /* These four return false after an error. */
 static bool await_commits(struct pruning *p)
 {
     bool ok = true;
-    for (size_t left = p->in_flight; left > 0;)
-        left -= sem_wait(&p->answered) == 0;
-    for (const struct commit *c = p->commits; c < p->commits + p->in_flight; c++) {
-        ok &= c->error == COORD_OK;
-        p->deleted_count += c->error == COORD_OK ? c->parts_count : 0;
+    for (size_t i = commits_await(&p->commits); i-- > 0;) {
+        ok &= p->commits.list[i].error == COORD_OK;
+        p->deleted_count += p->commits.list[i].error == COORD_OK ? p->sent_counts[i] : 0;
     }
-    p->in_flight = 0;
-    p->window = p->window < IN_FLIGHT_MAX ? 2 * p->window : p->window;
     return ok;
 }
 
 static bool commit(struct pruning *p)
 {
-    struct commit *c = &p->commits[p->in_flight];
-    *c = (struct commit){.answered = &p->answered, .parts_count = p->parts_count};
-    bool ok = coord_txn_commit_async(p->txn, p->cell->deadline_ms, on_commit, c) == COORD_OK;
-    coord_txn_free(p->txn);
+    p->sent_counts[p->commits.count] = p->parts_count;
+    bool has_room = commits_send(&p->commits, p->txn);
     p->txn = NULL;
     p->parts_count = 0;
-    return ok && (++p->in_flight < p->window || await_commits(p));
+    return has_room || await_commits(p);
 }
 
 static bool add_delete(struct pruning *p, const char *path)
@@ -81,16 +56,16 @@ static bool add_descendants(struct pruning *p, const char *path, const struct tr
 
 size_t prune_tree(struct cell *cell, const char *path)
 {
-    struct pruning p = {.cell = cell, .window = 1};
+    struct pruning p = {.cell = cell};
     struct stats s = {0};
     struct problem why;
-    sem_init(&p.answered, 0, 0);
+    commits_init(&p.commits, cell->deadline_ms);
     if (stats_read(cell, path, COORD_LEASE, &s, &why) == COORD_OK &&
         add_descendants(&p, path, &s.nodes) && p.txn != NULL)
         (void)commit(&p);
     (void)await_commits(&p);
     coord_txn_free(p.txn);
-    sem_destroy(&p.answered);
+    commits_release(&p.commits);
     tree_release(&s.nodes);
     tree_release(&s.unreadable);
     return p.deleted_count;
