@@ -242,7 +242,8 @@ static void on_answer(void *context, const coord_result *result)
     take(k, t, result);
     k->in_flight -= t->cost;
     task_free(t);
-    if (k->in_flight <= k->window / 2)
+    bool has_next_page = k->queue != NULL && k->queue->kind == TASK_PAGE && k->queue->after != NULL;
+    if (k->in_flight <= k->window - k->window / 8 || has_next_page)
         pthread_cond_signal(&k->has_room);
     pthread_mutex_unlock(&k->mutex);
 }
