@@ -177,6 +177,23 @@ class Changes(Case):
         self.assertEqual(self.events()[-1]["path"], self.top + "/0-old")
         own.ok("diff", self.top, folder)
 
+    def test_nothing_is_deleted_beside_a_transaction_that_is_refused(self):
+        """The second round has room for the last writes, which exceed the quota, and for the first deletes."""
+        old = {f"old{i}": b"" for i in range(200)}
+        own.ok("import", self.folder(old), self.top)
+        own.ok("quota", "set", self.top, "nodes=400")
+        folder = self.folder({f"n{i}": b"" for i in range(256)})
+        self.assertIn("confirmed 128 of 456", own.ctl("import", *SYNC, folder, self.top).stderr)
+        self.assertLessEqual({f"/{name}" for name in old}, set(self.nodes()))
+
+    def test_a_large_import_waits_through_a_rate_quota(self):
+        folder = self.folder({f"d{i // 100}/n{i}": b"v" for i in range(3000)})
+        with cell.Cell(1) as limited:
+            limited.ok("quota", "set", "--who", "anyone", "rate=10")
+            self.assertEqual(limited.json("import", folder, "/app")["created"], 3031)
+            limited.ok("quota", "rm", "--who", "anyone")
+            limited.ok("diff", "/app", folder)
+
     def test_delete_leaves_what_programs_use(self):
         folder = self.folder({"port": b"80"})
         own.ok("put", "-p", self.top + "/a/gone", "1")

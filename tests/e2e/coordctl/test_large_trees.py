@@ -40,6 +40,12 @@ class RoundTrips(unittest.TestCase):
         self.run_within(FOLDERS // 4, "rm", "-r", "/t")
         self.assertEqual(self.cell.ctl("stat", "/t").returncode, 1)
 
+    def test_the_transactions_of_an_import_share_round_trips(self):
+        given = pathlib.Path(self.cell.top, "given")
+        given.write_text("".join(json.dumps({"path": f"/i/{number}", "content": ""}) + "\n" for number in range(25599)))
+        self.assertEqual(json.loads(self.run_within(120, "import", "--json", str(given)))["transactions"], 200)
+        self.assertEqual(self.cell.json("stat", "/i")["children_count"], 25599)
+
     def test_exporting_and_completing_in_a_wide_folder(self):
         fill(self.cell, (f"/wide/é{number:05}" for number in range(20000)))
         self.assertEqual(self.run_within(120, "export", "/wide").count("\n"), 20001)

@@ -25,8 +25,8 @@ struct commits {
 void commits_init(struct commits *c, int64_t deadline_ms);
 /* No round may be under way. */
 void commits_release(struct commits *c);
-/* Sends the transaction as list[count], and frees it. If the result is false, the round is full,
- * and commits_await must follow. */
+/* Sends the transaction as list[count], and frees it. NULL counts as an invalid one. If the result
+ * is false, the round is full, and commits_await must follow. */
 bool commits_send(struct commits *c, coord_txn *txn);
 /* Ends the round, and returns how many transactions it had. */
 size_t commits_await(struct commits *c);

@@ -10,6 +10,7 @@
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
+#include "tools/coordctl/cli/commits.h"
 #include "tools/coordctl/cli/input.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/data/fetch.h"
@@ -33,11 +34,16 @@ enum {
     CONFLICTS_SHOWN_MAX = 10,  /* the others are counted */
 };
 
+/* The nodes whose changes form one transaction. */
+struct batch {
+    size_t first, end; /* in the plan */
+    size_t count, deletes_count, bytes;
+};
+
 struct import {
     struct cell *cell;
     const struct arguments *a;
     struct plan plan;
-    size_t batch_bytes_max;
     size_t next, written, transactions;
     struct progress progress;
 };
@@ -154,49 +160,109 @@ static coord_error add_change(coord_txn *txn, const struct plan *p, size_t index
     return error;
 }
 
-/* Returns the index after the nodes from `first` on whose changes fit one transaction. */
-static size_t batch_end(const struct plan *p, size_t first, size_t bytes_max)
+/* Returns the longest batch from `first` on. */
+static struct batch batch_at(const struct plan *p, size_t first, size_t bytes_max)
 {
-    size_t end = first;
-    for (size_t count = 0, bytes = 0; end < p->nodes.count; end++) {
-        if (p->actions[end] > PLAN_DELETE)
+    struct batch b = {.first = first, .end = first};
+    for (; b.end < p->nodes.count; b.end++) {
+        if (p->actions[b.end] > PLAN_DELETE)
             continue;
-        bytes += p->nodes.items[end].length;
-        if (++count > COORD_TXN_PARTS_MAX || bytes > bytes_max)
+        size_t length = p->nodes.items[b.end].length;
+        if (b.count == COORD_TXN_PARTS_MAX || b.bytes + length > bytes_max)
             break;
+        b.count++;
+        b.deletes_count += p->actions[b.end] == PLAN_DELETE;
+        b.bytes += length;
     }
-    return end;
+    return b;
 }
 
-static int write_batch(struct import *m)
+/* `paths` gets the path of each part. After an error, *ret is NULL. */
+static coord_error make_txn(const struct import *m, struct batch b,
+                            const char *paths[COORD_TXN_PARTS_MAX], coord_txn **ret)
 {
-    const char *paths[COORD_TXN_PARTS_MAX];
-    size_t count = 0, end = batch_end(&m->plan, m->next, m->batch_bytes_max);
     coord_txn *txn = NULL;
-    coord_txn_result *result = NULL;
-    int code = EXIT_DONE;
     coord_error error = coord_txn_new(m->cell->session, &txn);
-    for (size_t i = m->next; error == COORD_OK && i < end; i++) {
+    for (size_t i = b.first; error == COORD_OK && i < b.end; i++) {
         if (m->plan.actions[i] > PLAN_DELETE)
             continue;
         error = add_change(txn, &m->plan, i);
-        paths[count++] = m->plan.nodes.items[i].path;
+        *paths++ = m->plan.nodes.items[i].path;
     }
+    if (error != COORD_OK)
+        coord_txn_free(txn);
+    *ret = error == COORD_OK ? txn : NULL;
+    return error;
+}
+
+static void count_written(struct import *m, struct batch b)
+{
+    m->written += b.count;
+    m->transactions++;
+}
+
+/* It waits through a rate quota, and names a node that is refused. A Byzantine cell refuses a batch
+ * above BATCH_BYTES_MAX, which is then left unwritten without an error. */
+static int write_alone(struct import *m, struct batch b)
+{
+    const char *paths[COORD_TXN_PARTS_MAX] = {NULL};
+    coord_txn *txn;
+    coord_txn_result *result = NULL;
+    int code = EXIT_DONE;
+    coord_error error = make_txn(m, b, paths, &txn);
     if (error == COORD_OK)
         error = coord_txn_commit(txn, m->a->deadline_ms, &result);
     if (error == COORD_OK) {
-        m->next = end;
-        m->written += count;
-        m->transactions++;
-    } else if (error == COORD_ERR_TOO_LARGE && m->batch_bytes_max > BATCH_BYTES_MAX) {
-        m->batch_bytes_max = BATCH_BYTES_MAX; /* a Byzantine cell takes less */
-    } else {
+        count_written(m, b);
+    } else if (error != COORD_ERR_TOO_LARGE || b.bytes <= BATCH_BYTES_MAX) {
         size_t part = result != NULL ? result->failed : 0;
         progress_end(&m->progress);
-        code = cell_refused(m->cell, part > 0 && part <= count ? paths[part - 1] : "import", error);
+        code =
+            cell_refused(m->cell, part > 0 && part <= b.count ? paths[part - 1] : "import", error);
     }
     coord_txn_result_free(result);
     coord_txn_free(txn);
+    return code;
+}
+
+/* A round has no more content than one batch may have. Deletes follow only other deletes in it, so
+ * nothing is deleted before all earlier writes are confirmed. */
+static void send_round(struct import *m, struct commits *c, struct batch sent[COMMITS_MAX])
+{
+    const char *paths[COORD_TXN_PARTS_MAX];
+    bool has_room = true, has_writes = false;
+    for (size_t bytes = 0; has_room && m->next < m->plan.nodes.count;) {
+        struct batch b = batch_at(&m->plan, m->next, BATCH_BYTES_MAX);
+        bytes += b.bytes;
+        if (bytes > BATCH_BYTES_MAX || (b.deletes_count > 0 && has_writes))
+            return;
+        has_writes |= b.deletes_count < b.count;
+        m->next = b.end;
+        sent[c->count] = b;
+        coord_txn *txn;
+        (void)make_txn(m, b, paths, &txn);
+        has_room = commits_send(c, txn);
+    }
+}
+
+/* A refused batch is repeated alone. That also mends those that have failed only because of it. */
+static int write_round(struct import *m, struct commits *c)
+{
+    struct batch sent[COMMITS_MAX] = {{0}};
+    int code = EXIT_DONE;
+    send_round(m, c, sent);
+    for (size_t i = 0, count = commits_await(c); i < count; i++) {
+        coord_error error = c->list[i].error;
+        bool is_late = error == COORD_ERR_TIMEOUT || error == COORD_ERR_MAYBE_APPLIED;
+        if (error == COORD_OK) {
+            count_written(m, sent[i]);
+        } else if (code == EXIT_DONE && is_late) {
+            progress_end(&m->progress);
+            code = cell_refused_with(m->cell, "import", error, "");
+        } else if (code == EXIT_DONE) {
+            code = write_alone(m, sent[i]);
+        }
+    }
     return code;
 }
 
@@ -225,22 +291,26 @@ static int write_all(struct import *m)
 {
     const struct plan *p = &m->plan;
     size_t total = p->counts[PLAN_CREATE] + p->counts[PLAN_UPDATE] + p->counts[PLAN_DELETE];
-    m->batch_bytes_max =
-        batch_end(p, 0, WHOLE_BYTES_MAX) == p->nodes.count ? WHOLE_BYTES_MAX : BATCH_BYTES_MAX;
+    const struct batch first = batch_at(p, 0, WHOLE_BYTES_MAX);
+    bool is_whole = first.count == total;
     if (option_is_set(m->a, &option_dry_run)) {
         for (; total > 0 && m->next < p->nodes.count; m->transactions++)
-            m->next = batch_end(p, m->next, m->batch_bytes_max);
+            m->next = is_whole ? first.end : batch_at(p, m->next, BATCH_BYTES_MAX).end;
         return EXIT_DONE;
     }
+    struct commits commits;
+    commits_init(&commits, m->a->deadline_ms);
     progress_begin(&m->progress, "import", PROGRESS_RECORDS);
-    while (m->written < total) {
-        int code = write_batch(m);
-        if (code != EXIT_DONE)
-            return say_how_far(m, total, code);
-        progress_update(&m->progress, m->written, total);
+    int code = is_whole && total > 0 ? write_alone(m, first) : EXIT_DONE;
+    while (code == EXIT_DONE && m->written < total) {
+        code = write_round(m, &commits);
+        if (code == EXIT_DONE)
+            progress_update(&m->progress, m->written, total);
     }
     progress_end(&m->progress);
-    int code = pin_transients(m);
+    commits_release(&commits);
+    if (code == EXIT_DONE)
+        code = pin_transients(m);
     return code == EXIT_DONE ? code : say_how_far(m, total, code);
 }
 
