@@ -120,8 +120,9 @@ static void visit(struct walker *k, struct walk_node node)
     if (!k->sources[node.source].subtree || node.stat->children_count == 0 ||
         (k->w->enters != NULL && !k->w->enters(k->w->context, &node)))
         return;
-    struct task *t =
-        push(k, k->w->skips_values ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL);
+    bool lists = k->w->skips_values ||
+                 (k->w->children_max != 0 && node.stat->children_count > k->w->children_max);
+    struct task *t = push(k, lists ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL);
     t->tally = (struct tally){.before = *node.stat};
     t->is_short = k->w->skips_values && node.stat->children_count <= SHORT_CHILDREN;
 }

@@ -35,8 +35,9 @@ struct walk {
     /* COORD_STALE needs `client` in place of `session`. It and COORD_QUORUM need the next two. */
     coord_freshness freshness;
     bool skips_values;
-    bool skips_islands; /* the readable nodes below unreadable ones */
-    size_t bytes_max;   /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
+    bool skips_islands;  /* the readable nodes below unreadable ones */
+    size_t bytes_max;    /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
+    size_t children_max; /* a parent with more is listed, and each is read alone; 0: no limit */
     /* Runs on a library thread, one call at a time. */
     void (*visit)(void *context, const struct walk_node *node);
     /* Optional. After the visit of a parent, whether its descendants are read. */

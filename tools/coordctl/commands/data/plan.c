@@ -84,12 +84,24 @@ static bool has_targets_below(void *context, const struct walk_node *found)
     return !k->lacks_targets;
 }
 
+/* On a slow link, one answer with all children of a large folder would miss the deadline. The
+ * source tells how large they probably are. */
+static size_t children_per_answer(const struct nodes *source)
+{
+    enum { ANSWER_BYTES = 256 << 10, CHILD_BYTES = 100 };
+    size_t bytes = CHILD_BYTES;
+    for (size_t i = 0; i < source->count; i++)
+        bytes += CHILD_BYTES + source->items[i].length;
+    return 1 + ANSWER_BYTES * source->count / bytes;
+}
+
 static int read_listings(struct planner *k)
 {
     struct tree unreadable = {0};
     struct problem why;
     char *top = walk_address(k->p->nodes.items[0].path);
     const struct walk w = {.bytes_max = SIZE_MAX,
+                           .children_max = children_per_answer(&k->p->nodes),
                            .visit = visit,
                            .enters = k->p->deletes ? NULL : has_targets_below,
                            .context = k,
