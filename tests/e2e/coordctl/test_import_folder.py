@@ -186,14 +186,6 @@ class Changes(Case):
         self.assertIn("confirmed 128 of 456", own.ctl("import", *SYNC, folder, self.top).stderr)
         self.assertLessEqual({f"/{name}" for name in old}, set(self.nodes()))
 
-    def test_a_large_import_waits_through_a_rate_quota(self):
-        folder = self.folder({f"d{i // 100}/n{i}": b"v" for i in range(3000)})
-        with cell.Cell(1) as limited:
-            limited.ok("quota", "set", "--who", "anyone", "rate=10")
-            self.assertEqual(limited.json("import", folder, "/app")["created"], 3031)
-            limited.ok("quota", "rm", "--who", "anyone")
-            limited.ok("diff", "/app", folder)
-
     def test_delete_leaves_what_programs_use(self):
         folder = self.folder({"port": b"80"})
         own.ok("put", "-p", self.top + "/a/gone", "1")

@@ -1,34 +1,39 @@
-/* commits.h - sends many transactions in rounds, so that they share round trips and syncs.
+/* commits.h - commits many transactions in rounds, so that they share round trips and syncs.
  *
  * A session's writes take effect in order, so a transaction need not wait for the answer to the one
- * before it. The first round has one transaction. Each quick round without an error doubles the
- * next, so an early refusal stops the caller at once, and a slow link exceeds no deadline. */
+ * before it. The first round has one transaction, so an early refusal stops the caller at once. The
+ * bytes of a round grow only while rounds are quick, because on a slow link the last transaction
+ * and the session's renewals wait behind all of them. */
 #ifndef COORDCTL_CLI_COMMITS_H
 #define COORDCTL_CLI_COMMITS_H
 
 #include <coord/coord.h>
-#include <semaphore.h>
 
-enum { COMMITS_MAX = 16 }; /* in a round */
+enum { COMMITS_MAX = 16, COMMITS_BYTES_MAX = 2 << 20 }; /* of a round with several */
 
+/* Set deadline_ms, and zero the rest. */
 struct commits {
+    int64_t deadline_ms; /* of each transaction */
+    size_t done_count, done_parts_count;
+    struct {
+        size_t index;       /* in its round */
+        size_t part;        /* as in coord_txn_result */
+        const char *detail; /* borrowed until the library's next error in this thread */
+    } failure;
+
     struct commit {
-        sem_t *answered;
-        coord_error error; /* valid from commits_await until the next commits_send */
-    } list[COMMITS_MAX];
-    size_t count, window;
-    int64_t deadline_ms, began_ms;
-    sem_t answered;
+        coord_txn *txn; /* owned */
+        size_t parts_count;
+    } round[COMMITS_MAX];
+    size_t count, bytes, bytes_max;
 };
 
-/* `deadline_ms` is that of each transaction. */
-void commits_init(struct commits *c, int64_t deadline_ms);
-/* No round may be under way. */
-void commits_release(struct commits *c);
-/* Sends the transaction as list[count], and frees it. NULL counts as an invalid one. If the result
- * is false, the round is full, and commits_await must follow. */
-bool commits_send(struct commits *c, coord_txn *txn);
-/* Ends the round, and returns how many transactions it had. */
-size_t commits_await(struct commits *c);
+/* `bytes` are those of a transaction's paths and contents. An empty round has room for any. */
+bool commits_have_room(const struct commits *c, size_t bytes);
+/* Takes the transaction into the round. */
+void commits_add(struct commits *c, coord_txn *txn, size_t parts_count, size_t bytes);
+/* Commits the round, and empties it. Returns the first error, and then sets `failure`. Later
+ * transactions of the round may have been applied all the same. */
+coord_error commits_run(struct commits *c);
 
 #endif

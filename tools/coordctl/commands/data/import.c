@@ -37,14 +37,16 @@ enum {
 /* The nodes whose changes form one transaction. */
 struct batch {
     size_t first, end; /* in the plan */
-    size_t count, deletes_count, bytes;
+    size_t count, deletes_count;
+    size_t content_bytes, path_bytes;
 };
 
 struct import {
     struct cell *cell;
     const struct arguments *a;
     struct plan plan;
-    size_t next, written, transactions;
+    size_t next, transactions;
+    struct commits commits;
     struct progress progress;
 };
 
@@ -168,102 +170,72 @@ static struct batch batch_at(const struct plan *p, size_t first, size_t bytes_ma
         if (p->actions[b.end] > PLAN_DELETE)
             continue;
         size_t length = p->nodes.items[b.end].length;
-        if (b.count == COORD_TXN_PARTS_MAX || b.bytes + length > bytes_max)
+        if (b.count == COORD_TXN_PARTS_MAX || b.content_bytes + length > bytes_max)
             break;
         b.count++;
         b.deletes_count += p->actions[b.end] == PLAN_DELETE;
-        b.bytes += length;
+        b.content_bytes += length;
+        b.path_bytes += strlen(p->nodes.items[b.end].path);
     }
     return b;
 }
 
-/* `paths` gets the path of each part. After an error, *ret is NULL. */
-static coord_error make_txn(const struct import *m, struct batch b,
-                            const char *paths[COORD_TXN_PARTS_MAX], coord_txn **ret)
+static coord_error add_batch(struct import *m, struct batch b)
 {
     coord_txn *txn = NULL;
     coord_error error = coord_txn_new(m->cell->session, &txn);
-    for (size_t i = b.first; error == COORD_OK && i < b.end; i++) {
-        if (m->plan.actions[i] > PLAN_DELETE)
-            continue;
-        error = add_change(txn, &m->plan, i);
-        *paths++ = m->plan.nodes.items[i].path;
-    }
-    if (error != COORD_OK)
+    for (size_t i = b.first; error == COORD_OK && i < b.end; i++)
+        if (m->plan.actions[i] <= PLAN_DELETE)
+            error = add_change(txn, &m->plan, i);
+    if (error == COORD_OK)
+        commits_add(&m->commits, txn, b.count, b.content_bytes + b.path_bytes);
+    else
         coord_txn_free(txn);
-    *ret = error == COORD_OK ? txn : NULL;
     return error;
 }
 
-static void count_written(struct import *m, struct batch b)
+/* `part` counts from 1, and 0 stands for the whole transaction. */
+static const char *subject_of(const struct plan *p, struct batch b, size_t part)
 {
-    m->written += b.count;
-    m->transactions++;
+    for (size_t i = b.first; part > 0 && i < b.end; i++)
+        if (p->actions[i] <= PLAN_DELETE && --part == 0)
+            return p->nodes.items[i].path;
+    return "import";
 }
 
-/* It waits through a rate quota, and names a node that is refused. A Byzantine cell refuses a batch
- * above BATCH_BYTES_MAX, which is then left unwritten without an error. */
-static int write_alone(struct import *m, struct batch b)
+/* Deletes follow only other deletes in a round, so nothing is deleted before all earlier writes are
+ * confirmed. */
+static int write_round(struct import *m, size_t batch_bytes_max)
 {
-    const char *paths[COORD_TXN_PARTS_MAX] = {NULL};
-    coord_txn *txn;
-    coord_txn_result *result = NULL;
-    int code = EXIT_DONE;
-    coord_error error = make_txn(m, b, paths, &txn);
-    if (error == COORD_OK)
-        error = coord_txn_commit(txn, m->a->deadline_ms, &result);
-    if (error == COORD_OK) {
-        count_written(m, b);
-    } else if (error != COORD_ERR_TOO_LARGE || b.bytes <= BATCH_BYTES_MAX) {
-        size_t part = result != NULL ? result->failed : 0;
-        progress_end(&m->progress);
-        code =
-            cell_refused(m->cell, part > 0 && part <= b.count ? paths[part - 1] : "import", error);
-    }
-    coord_txn_result_free(result);
-    coord_txn_free(txn);
-    return code;
-}
-
-/* A round has no more content than one batch may have. Deletes follow only other deletes in it, so
- * nothing is deleted before all earlier writes are confirmed. */
-static void send_round(struct import *m, struct commits *c, struct batch sent[COMMITS_MAX])
-{
-    const char *paths[COORD_TXN_PARTS_MAX];
-    bool has_room = true, has_writes = false;
-    for (size_t bytes = 0; has_room && m->next < m->plan.nodes.count;) {
-        struct batch b = batch_at(&m->plan, m->next, BATCH_BYTES_MAX);
-        bytes += b.bytes;
-        if (bytes > BATCH_BYTES_MAX || (b.deletes_count > 0 && has_writes))
-            return;
+    struct commits *c = &m->commits;
+    struct batch round[COMMITS_MAX] = {{0}};
+    for (bool has_writes = false; m->next < m->plan.nodes.count;) {
+        struct batch b = batch_at(&m->plan, m->next, batch_bytes_max);
+        if (!commits_have_room(c, b.content_bytes + b.path_bytes) ||
+            (b.deletes_count > 0 && has_writes))
+            break;
+        round[c->count] = b;
+        coord_error error = add_batch(m, b);
+        if (error != COORD_OK && c->count > 0)
+            break; /* the next round begins with it */
+        if (error != COORD_OK) {
+            progress_end(&m->progress);
+            return cell_refused(m->cell, "import", error);
+        }
         has_writes |= b.deletes_count < b.count;
         m->next = b.end;
-        sent[c->count] = b;
-        coord_txn *txn;
-        (void)make_txn(m, b, paths, &txn);
-        has_room = commits_send(c, txn);
     }
-}
-
-/* A refused batch is repeated alone. That also mends those that have failed only because of it. */
-static int write_round(struct import *m, struct commits *c)
-{
-    struct batch sent[COMMITS_MAX] = {{0}};
-    int code = EXIT_DONE;
-    send_round(m, c, sent);
-    for (size_t i = 0, count = commits_await(c); i < count; i++) {
-        coord_error error = c->list[i].error;
-        bool is_late = error == COORD_ERR_TIMEOUT || error == COORD_ERR_MAYBE_APPLIED;
-        if (error == COORD_OK) {
-            count_written(m, sent[i]);
-        } else if (code == EXIT_DONE && is_late) {
-            progress_end(&m->progress);
-            code = cell_refused_with(m->cell, "import", error, "");
-        } else if (code == EXIT_DONE) {
-            code = write_alone(m, sent[i]);
-        }
+    coord_error error = commits_run(c);
+    if (error == COORD_OK)
+        return EXIT_DONE;
+    if (error == COORD_ERR_TOO_LARGE && round[0].content_bytes > BATCH_BYTES_MAX) {
+        m->next = 0; /* a Byzantine cell takes less */
+        return EXIT_DONE;
     }
-    return code;
+    progress_end(&m->progress);
+    return cell_refused_with(m->cell,
+                             subject_of(&m->plan, round[c->failure.index], c->failure.part), error,
+                             c->failure.detail);
 }
 
 static int pin_transients(const struct import *m)
@@ -284,31 +256,29 @@ static int say_how_far(const struct import *m, size_t total, int code)
 {
     return text_fail(code,
                      "the cell confirmed %zu of %zu writes; the same command continues the import",
-                     m->written, total);
+                     m->commits.done_parts_count, total);
 }
 
 static int write_all(struct import *m)
 {
     const struct plan *p = &m->plan;
     size_t total = p->counts[PLAN_CREATE] + p->counts[PLAN_UPDATE] + p->counts[PLAN_DELETE];
-    const struct batch first = batch_at(p, 0, WHOLE_BYTES_MAX);
-    bool is_whole = first.count == total;
+    size_t bytes_max =
+        batch_at(p, 0, WHOLE_BYTES_MAX).count == total ? WHOLE_BYTES_MAX : BATCH_BYTES_MAX;
     if (option_is_set(m->a, &option_dry_run)) {
         for (; total > 0 && m->next < p->nodes.count; m->transactions++)
-            m->next = is_whole ? first.end : batch_at(p, m->next, BATCH_BYTES_MAX).end;
+            m->next = batch_at(p, m->next, bytes_max).end;
         return EXIT_DONE;
     }
-    struct commits commits;
-    commits_init(&commits, m->a->deadline_ms);
+    int code = EXIT_DONE;
     progress_begin(&m->progress, "import", PROGRESS_RECORDS);
-    int code = is_whole && total > 0 ? write_alone(m, first) : EXIT_DONE;
-    while (code == EXIT_DONE && m->written < total) {
-        code = write_round(m, &commits);
+    for (; code == EXIT_DONE && m->commits.done_parts_count < total; bytes_max = BATCH_BYTES_MAX) {
+        code = write_round(m, bytes_max);
         if (code == EXIT_DONE)
-            progress_update(&m->progress, m->written, total);
+            progress_update(&m->progress, m->commits.done_parts_count, total);
     }
     progress_end(&m->progress);
-    commits_release(&commits);
+    m->transactions = m->commits.done_count;
     if (code == EXIT_DONE)
         code = pin_transients(m);
     return code == EXIT_DONE ? code : say_how_far(m, total, code);
@@ -357,6 +327,7 @@ static int data_import(struct cell *cell, const struct arguments *a)
 {
     struct import m = {.cell = cell,
                        .a = a,
+                       .commits.deadline_ms = a->deadline_ms,
                        .plan = {.overwrites = option_is_set(a, &option_overwrite),
                                 .skips_existing = option_is_set(a, &option_skip),
                                 .deletes = option_is_set(a, &option_delete)}};

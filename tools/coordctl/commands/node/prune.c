@@ -2,6 +2,7 @@
 #include "tools/coordctl/commands/node/prune.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "tools/coordctl/cli/commits.h"
 #include "tools/coordctl/commands/node/stats.h"
@@ -9,37 +10,28 @@
 struct pruning {
     struct cell *cell;
     coord_txn *txn; /* owned; NULL while no delete waits */
-    size_t parts_count, deleted_count;
+    size_t parts_count, bytes;
     struct commits commits;
-    size_t sent_counts[COMMITS_MAX]; /* the parts of each transaction of the round */
 };
 
-/* These four return false after an error. */
-static bool await_commits(struct pruning *p)
+/* These three return false after an error. */
+static bool end_txn(struct pruning *p)
 {
-    bool ok = true;
-    for (size_t i = commits_await(&p->commits); i-- > 0;) {
-        ok &= p->commits.list[i].error == COORD_OK;
-        p->deleted_count += p->commits.list[i].error == COORD_OK ? p->sent_counts[i] : 0;
-    }
-    return ok;
-}
-
-static bool commit(struct pruning *p)
-{
-    p->sent_counts[p->commits.count] = p->parts_count;
-    bool has_room = commits_send(&p->commits, p->txn);
+    if (!commits_have_room(&p->commits, p->bytes) && commits_run(&p->commits) != COORD_OK)
+        return false;
+    commits_add(&p->commits, p->txn, p->parts_count, p->bytes);
     p->txn = NULL;
-    p->parts_count = 0;
-    return has_room || await_commits(p);
+    p->parts_count = p->bytes = 0;
+    return true;
 }
 
 static bool add_delete(struct pruning *p, const char *path)
 {
     if (p->txn == NULL && coord_txn_new(p->cell->session, &p->txn) != COORD_OK)
         return false;
+    p->bytes += strlen(path);
     return coord_txn_delete(p->txn, path, NULL) == COORD_OK &&
-           (++p->parts_count < COORD_TXN_PARTS_MAX || commit(p));
+           (++p->parts_count < COORD_TXN_PARTS_MAX || end_txn(p));
 }
 
 /* Children come before their parent. The depth of a path bounds the recursion. */
@@ -56,17 +48,15 @@ static bool add_descendants(struct pruning *p, const char *path, const struct tr
 
 size_t prune_tree(struct cell *cell, const char *path)
 {
-    struct pruning p = {.cell = cell};
+    struct pruning p = {.cell = cell, .commits.deadline_ms = cell->deadline_ms};
     struct stats s = {0};
     struct problem why;
-    commits_init(&p.commits, cell->deadline_ms);
     if (stats_read(cell, path, COORD_LEASE, &s, &why) == COORD_OK &&
         add_descendants(&p, path, &s.nodes) && p.txn != NULL)
-        (void)commit(&p);
-    (void)await_commits(&p);
+        (void)end_txn(&p);
+    (void)commits_run(&p.commits);
     coord_txn_free(p.txn);
-    commits_release(&p.commits);
     tree_release(&s.nodes);
     tree_release(&s.unreadable);
-    return p.deleted_count;
+    return p.commits.done_parts_count;
 }
