@@ -38,7 +38,7 @@ class NewLibraries(unittest.TestCase):
 
     def test_nghttp2_1_68_does_not_hang_up_after_many_cancelled_calls(self):
         library = from_conda("nghttp2-1.68", "libnghttp2=1.68") / "lib/libnghttp2.so.14"
-        test = pathlib.Path(cell.BIN).parent / "tests/libcoord/test_h2_refusals"
+        test = pathlib.Path(cell.HELPERS, "libcoord/test_h2_refusals")
         must([test], env=os.environ | {"LD_PRELOAD": str(library)})
 
 
