@@ -240,7 +240,7 @@ def chart(release: Release, folder: pathlib.Path) -> None:
     settings = re.sub(r"[\w.-]+:7400\b", f"127.0.0.1:{port}", objects["ConfigMap"]["data"]["coordd.conf"]).replace("/etc/coord-tls", str(tls))
     (folder / "coordd.conf").write_text(re.sub(r"[\w.-]+:7480\b", f"127.0.0.1:{port + 1}", settings), "utf-8")
     program, *words = (re.sub("^/(var/lib|etc)/coord", lambda _: str(folder), word) for word in container["command"])
-    with _server(folder, " started ", _venv(release) / program, *words, "--seat", 1):  # a pod knows it from its host name
+    with _server(folder, " empty seat=", _venv(release) / program, *words, "--seat", 1):  # a pod knows it from its host name
         coordctl = _venv(release) / "coordctl", "--deadline", f"{READY_S}s"
         run(*coordctl, "found", "--no-wait", COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
         _expect(GRANTED, folder, *coordctl, *LOCK, COORD_ENDPOINTS=f"127.0.0.1:{port}", COORD_TLS=tls)
