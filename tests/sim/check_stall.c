@@ -70,11 +70,13 @@ static bool loses_messages(const struct sim *s)
            (!s->net.calm && (w->loss_ppm != 0 || w->tail_ppm != 0 || w->reorder_ppm != 0));
 }
 
-/* Nothing keeps it from storing promptly what this leader sends. */
+/* Nothing keeps it from storing promptly what this leader sends. After a write that found no space,
+ * it waits for FULL_RETRY_MS, even if there is space again. */
 static bool is_sound(const struct sim *s, const struct server *leader, const struct server *n)
 {
-    return server_is_up(n) && !server_is_paused(n) && !n->disk_full && !n->view.lost &&
-           n->view.leader == leader->id && n->disk.durable.promised == leader->view.ballot &&
+    return server_is_up(n) && !server_is_paused(n) && !n->disk_full && !n->disk_told_full &&
+           !n->view.lost && n->view.leader == leader->id &&
+           n->disk.durable.promised == leader->view.ballot &&
            (n->disk.committing == 0 || s->now_ns - n->disk_spoke_ns < lease_ns(&s->swarm) / 3) &&
            n->view.last_slot + s->swarm.log_keep_entries >= leader->view.last_slot &&
            n->view.chosen >= leader->view.floor && net_reaches(&s->net, n->index, leader->index) &&
