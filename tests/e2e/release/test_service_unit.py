@@ -55,7 +55,7 @@ class Services(manual.Page):
         self.hub = self.enterContext(Container(self.root, 3))
         self.machines = [self.enterContext(Container(self.root, number, self.hub)) for number in (1, 2)]
         self.hub.run(f"coordd init --no-wait --dir cell --id 1 --cell {'1' * 32} --members 1=10.0.0.3:7400\n"
-                     "systemd-run -u cell coordd serve --dir /srv/cell --reserve-mib 0")
+                     "systemd-run -u cell coordd serve --dir /srv/cell --reserve-mib 0 --tls off")
 
     def start(self, name, script):
         self.unit, self.path = f"coord-elect@{name}", f"/services/{name}"
