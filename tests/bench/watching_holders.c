@@ -102,7 +102,8 @@ int main(int argc, char **argv)
         for (struct holder *h = all; h < all + count; h++) {
             if (!h->has_lapsed && coord_lock_safe_ms(h->lock) == 0) {
                 h->has_lapsed = true;
-                (void)coord_unlock(h->lock, 1); /* a forced lock passes on only at its release */
+                if (coord_session_safe_ms(h->session) > 0) /* it was forced */
+                    (void)coord_unlock(h->lock, 1);
             }
             values += h->has_value;
             lapses += h->has_lapsed;

@@ -67,11 +67,13 @@ class Lines(unittest.TestCase):
 
     def test_a_revocation_waits_for_no_turn(self):
         own = self.start(1)
-        self.enterContext(lines.Holders(own, 160)).counts()
+        holders = self.enterContext(lines.Holders(own, 160))
+        holders.counts()
         lines.shape("eth0", 16, own.places[0]["server"])  # the whole change needs 20 s
         own.ok("put", "/config", input="x" * lines.VALUE_BYTES)
-        own.ok("unlock", "--force", "/job80")
-        # Its holder's turn would have come last, and its lease would have ended first.
+        # The leases of several of these holders would end before their turns.
+        forced = [self.enterContext(own.begin("unlock", "--force", f"/job{n}")) for n in range(5, holders.count, 15)]
+        self.assertEqual([command.wait() for command in forced], [0] * len(forced))
         self.assertNotIn("what=expired", pathlib.Path(own.servers[0].log).read_text())
 
     def test_forwarded_sessions_take_turns(self):

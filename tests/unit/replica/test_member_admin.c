@@ -318,7 +318,7 @@ static void test_admin__the_level_rises_some_time_after_the_last_upgrade(void)
 
 static void test_admin__an_old_cell_serves_only_once_it_has_risen(void)
 {
-    struct cell *c = led_by_the_first(LEVEL_BEFORE);
+    struct cell *c = led_by_the_first(LEVEL_OLDEST - 1);
     struct replica_view view;
 
     for (int i = 0; i < 3; i++)

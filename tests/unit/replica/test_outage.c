@@ -175,17 +175,19 @@ static void test_outage__timers_stand_still_also_if_the_leader_wakes_late(void)
 
     start(0, true);
     m = &c->members[leader];
+    cell_run(c, TTL_MS / 2); /* the leader's sleeps below add up to more than the rest */
     pause_followers(true);
     beat();
     hang_up();
     for (int t = 0; t < 2 * TTL_MS; t++) {
-        m->paused = c->now_ns < m->wake_at_ns + ms_to_ns(LEASE_STALL_MS);
+        m->paused = c->now_ns <= m->wake_at_ns + ms_to_ns(LEASE_STALL_MS);
         cell_run(c, 1);
     }
     pause_followers(false);
     cell_run(c, SETTLE_MS);
     CU_ASSERT_EQUAL(cell_leader(c), leader);
     CU_ASSERT_TRUE(exists(&living));
+    CU_ASSERT_TRUE(exists(&dead));
     cell_free(c);
 }
 
