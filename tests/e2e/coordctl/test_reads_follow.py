@@ -8,11 +8,7 @@ from collections.abc import Callable
 from support import cell, metrics, outside
 from support.forwarding import Forwarder
 
-FOLDERS = 400  # a walk of more than 1,000 requests would open a session
-
-
-def fill(own, count):
-    own.ok("import", input="".join(f'{{"path":"/app/{n}/k","content":""}}\n' for n in range(count)))
+DEPTH = 63  # a walk needs a round trip for each level
 
 
 class Swallower(Forwarder):
@@ -28,14 +24,14 @@ class Swallower(Forwarder):
 
 
 class Tripwire(Forwarder):
-    """Runs the action once, before it passes on the first request for a folder in the middle of the tree."""
+    """Runs the action once, before it passes on the first request for the third level of the tree."""
 
     action: Callable[[], None] | None = None
 
     def _pump(self, source, sink, lost):
         with source, contextlib.suppress(OSError):
             while data := source.recv(65536):
-                if b"/app/500" in data and (action := self.action):
+                if b"/app/d/d/d" in data and (action := self.action):
                     self.action = None
                     action()
                 sink.sendall(data)
@@ -44,13 +40,13 @@ class Tripwire(Forwarder):
 class Follow(unittest.TestCase):
     def test_a_silent_leader_costs_a_listing_one_pause(self):
         own = self.enterContext(metrics.Plain(3))
-        fill(own, 3 * FOLDERS)
+        own.ok("mkdir", "-p", "/app" + "/d" * DEPTH)
         leader, port = own.leader(), cell.free_ports(1)
         tunnel = self.enterContext(contextlib.closing(Tripwire(port, leader.port)))
         tunnel.action = leader.pause
         command = self.enterContext(own.begin("--endpoints", f"127.0.0.1:{port},{own.endpoints}", "ls", "-R", "/app"))
         self.assertEqual(command.wait(), 0, command.complained())  # too short for a pause in each request
-        self.assertEqual(len(command.lines()), 2 * 3 * FOLDERS)
+        self.assertEqual(len(command.lines()), DEPTH)
         self.assertIsNone(tunnel.action, "the leader was paused during the listing")
 
     def test_a_write_without_an_answer_is_not_sent_again(self):

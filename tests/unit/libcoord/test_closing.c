@@ -250,7 +250,8 @@ static void test_closing__no_keeper_starts_after_the_close(void)
     (void)coord_session_close(s, DEADLINE_MS);
 }
 
-/* The state that was read and the first change are reported for one event. */
+/* The state that was read and the first change are reported for one event. At level 6 that change
+ * is the release, because no cleared value precedes it. */
 static void test_closing__an_observer_or_a_watch_stops_between_two_reports(void)
 {
     coord_client *other = open_client(&cell);
@@ -283,7 +284,7 @@ int main(int argc, char **argv)
         TEST(test_closing__no_keeper_starts_after_the_close),
         TEST(test_closing__an_observer_or_a_watch_stops_between_two_reports),
     };
-    if (!cell_start_steady(&cell))
+    if (!cell_start_held(&cell))
         return 1;
     int status = run_suite("closing", cases, sizeof cases / sizeof cases[0], argc, argv);
     cell_stop(&cell);

@@ -369,6 +369,7 @@ static void test_election__an_observer_is_told_the_last_whatever_is_cancelled(vo
     coord_observer *o = NULL;
     coord_election *e = NULL;
     begin(&client, sessions, "/cancelled", &o);
+    client->dispatch.spare_bytes = WATCH_SPARE_BYTES_MAX; /* as if other watches used it */
     atomic_store(&told.held_up, true);
     coord_client *other = open_client(&cell); /* whose callbacks are not held up */
     coord_session *s = open_session(other);

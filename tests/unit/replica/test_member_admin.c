@@ -237,6 +237,7 @@ static void write_and_read(struct cell *c, const struct cell_session *s, const c
 static void test_admin__a_list_takes_its_turn_between_queued_writes(void)
 {
     struct cell *c = led_by_the_first(LEVEL_LATEST);
+    c->members[0].replica->config.trusts_clocks = true; /* the request waits for no round */
     struct cell_session s[] = {cell_session(c, 0, 1), cell_session(c, 0, 2)};
     uint64_t stream, slot = status(c)->applied;
     int succeeded = 0;
