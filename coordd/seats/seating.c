@@ -193,9 +193,12 @@ static bool look(struct seating *m)
     if (self != NULL && self->role == MEMBER_VOTER && c.view.applied >= list->voters_slot)
         m->seat.own.phase = SEAT_VOTER;
     m->seat.own.leads = c.view.serving;
-    if (m->has_asked_as_leader && !c.view.serving)
+    /* It may have lost and regained the lead between two looks. */
+    if (m->has_asked_as_leader && (!c.view.serving || c.view.ballot != m->seen_ballot)) {
         CHECK(seating_list_seats(m, NULL));
-    m->has_asked_as_leader &= c.view.serving;
+        m->has_asked_as_leader = false;
+    }
+    m->seen_ballot = c.view.ballot;
     char *warning = host_epoch_status(m->host)->seats_warning;
     warning[0] = '\0';
     if (c.view.serving && seating_has_seats(m))

@@ -35,7 +35,8 @@ struct seating {
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     /* A server that may be empty has asked since the last pass began. Only for a seat on disk. */
     bool is_called;
-    bool has_asked_as_leader;
+    bool has_asked_as_leader; /* in its present term */
+    uint64_t seen_ballot;     /* at the last look */
     enum activity activity;
     uint32_t leader, pause_ms;
     int64_t due_ns, led_ns, tell_ns, review_ns, reread_ns, asked_ns;

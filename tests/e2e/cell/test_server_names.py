@@ -89,17 +89,19 @@ class Names(unittest.TestCase):
         c.endpoints = ",".join(server.address for server in c.servers)
         with c:
             gamma = c.server(3)
-            if c.leading() is not gamma:
-                c.move_leader(3)
+            if c.leading() is not c.server(1):
+                c.move_leader(1)
+            self.assertEqual(c.reboot(gamma)[3], 4)  # so the leader has reached seat 3 at its old address
             self.hosts.write_text(HOSTS + "127.0.0.23 gamma\n")
-            gamma.pause()
+            for number in 2, 1:  # a new term, after the shortest of breaks
+                c.move_leader(number)
             c.power_off(gamma)
             gamma.start(*c.arguments(3), "--listen", f"127.0.0.13:{PORT}")
             memory_cell.says(gamma, "gives seat 3 to gamma")
             # The first refusal can come before the leader has asked anybody, so the later ones count too.
-            cell.stays(lambda: all(member["id"] != 4 for member in c.listing()["members"]), RETRIES_S,
+            cell.stays(lambda: all(member["id"] != 5 for member in c.listing()["members"]), RETRIES_S,
                        "the retired machine is no member")
-            self.assertEqual(c.reboot(gamma)[3], 4)
+            self.assertEqual(c.reboot(gamma)[3], 5)
 
     def test_every_address_of_a_name_is_dialled(self):
         self.hosts.write_text(HOSTS + "127.0.0.21 alpha\n")
