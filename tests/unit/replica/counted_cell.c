@@ -34,7 +34,7 @@ static void carry_out(struct counted_cell *c, uint32_t place, const struct effec
     for (uint32_t i = 0; i < out->count; i++) {
         const struct effect *e = &out->list[i];
 
-        if (e->kind <= EFFECT_PERSIST_FLOOR)
+        if (e->kind <= EFFECT_PERSIST_FLOOR || e->kind == EFFECT_PERSIST_RECORD)
             sequence = e->sequence;
         else if (e->kind == EFFECT_SEND_PEER)
             post(c, (struct counted_post){place, e->peer - 1, blob_ref(e->bytes), 0});
@@ -42,7 +42,7 @@ static void carry_out(struct counted_cell *c, uint32_t place, const struct effec
             buffer_put(&c->said, e->bytes->data, e->bytes->length);
         else
             CHECK(e->kind == EFFECT_SEND_STREAM || e->kind == EFFECT_NOTE ||
-                  e->kind == EFFECT_SAVE_POSITIONS);
+                  e->kind == EFFECT_SAVE_POSITIONS || e->kind == EFFECT_MEMBERS);
     }
     if (sequence != 0)
         post(c, (struct counted_post){place, place, NULL, sequence});
@@ -182,7 +182,7 @@ uint64_t counted_open(struct counted_cell *c, enum replica_stream_kind kind)
     struct replica_event e = {.kind = REPLICA_EVENT_STREAM_OPENED, .stream_kind = kind};
 
     e.stream = ++c->last_stream;
-    e.principal = "tester";
+    e.principal = "anonymous"; /* a named one gets only a share of the sessions */
     memcpy(e.random, &e.stream, sizeof e.stream);
     step(c, c->leader, &e);
     return e.stream;
