@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#define SLOT_MAX (UINT64_MAX >> 2) /* peers refuse a message that names a higher slot */
+
 int cell_place(const struct cell_config *c, uint32_t id)
 {
     for (int i = 0; id != 0 && i < CELL_MEMBERS_MAX; i++)
@@ -188,7 +190,7 @@ bool cell_decode(struct slice bytes, struct cell_config *ret)
     return take_seats(&r, ret) && reader_done(&r) && ret->level >= LEVEL_MEMBERS &&
            ret->level <= LEVEL_LATEST && ret->epoch > 0 && ret->version > 0 &&
            ret->next_id <= CELL_ID_MAX + 1 && ret->configuration <= CELL_CONFIGURATION_MAX &&
-           cell_mask(ret, MEMBER_VOTER) != 0;
+           ret->voters_slot <= SLOT_MAX && cell_mask(ret, MEMBER_VOTER) != 0;
 }
 
 uint32_t cell_encoded_level(struct slice bytes)

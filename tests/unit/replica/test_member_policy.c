@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "coordd/replica/member_policy.h"
+#include "coordd/replica/peer_codec.h"
 #include "libcoord/base/prng.h"
 #include "libcoord/base/units.h"
 #include "tests/support/runner.h"
@@ -327,6 +328,15 @@ static bool survives_encoding(void)
     return same;
 }
 
+static void test_policy__a_list_names_no_slot_that_peers_refuse(void)
+{
+    begin(3, 0);
+    list.voters_slot = PEER_NUMBER_MAX;
+    CU_ASSERT_TRUE(survives_encoding());
+    list.voters_slot++;
+    CU_ASSERT_FALSE(survives_encoding());
+}
+
 static void test_policy__only_a_successor_shares_a_seat(void)
 {
     Coord__V1__Admin *fourth = JOIN(cell, 4, 9, "h4:1"), *fifth = JOIN(cell, 5, 10, "h5:1");
@@ -436,6 +446,7 @@ int main(int argc, char **argv)
         TEST(test_policy__the_healthy_voter_with_the_highest_priority_is_preferred),
         TEST(test_policy__the_level_waits_for_every_member),
         TEST(test_policy__random_requests_keep_the_voters_odd_and_ready),
+        TEST(test_policy__a_list_names_no_slot_that_peers_refuse),
         TEST(test_policy__only_a_successor_shares_a_seat),
         TEST(test_policy__a_rebooted_machine_is_a_new_member_in_its_seat),
         TEST(test_policy__a_seat_on_disk_takes_up_an_operators_replacement),
