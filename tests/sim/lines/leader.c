@@ -1,4 +1,4 @@
-/* leader.c - a model of a leader that answers at once. It sends through the shipped turns and
+/* leader.c - a model of a leader. It sends through the shipped turns and
  * outboxes, as coordd/rpc/stream_turns.c does. */
 #include <inttypes.h>
 
@@ -53,9 +53,11 @@ static void hold_renewal(struct subscriber *s, bool is_apart, const Coord__V1__B
     struct line_world *w = s->world;
     int64_t wait_ns = ms_to_ns(HEARTBEAT_MS) - w->now_ns % ms_to_ns(HEARTBEAT_MS);
 
-    if (w->plan.stall_ppm != 0 && w->turns.running_count > 0 &&
-        prng_chance(&w->random, 1, STALLS_ONE_IN))
+    if (w->plan.stall_ppm != 0 && w->turns.running_count > 0 && s->flow.stalled_until_ns == 0 &&
+        prng_chance(&w->random, 1, STALLS_ONE_IN)) {
         wait_ns += ms_to_ns(STALL_MS);
+        s->flow.stalled_until_ns = w->now_ns; /* it counts as this client's one stall */
+    }
     if (s->renewals[is_apart].due_ns == 0)
         s->renewals[is_apart] = (struct line_renewal){beat->stamp, w->now_ns + wait_ns};
 }

@@ -39,10 +39,10 @@ static void draw_plan(struct line_plan *p, struct prng *r, uint64_t seed)
         p->stall_ppm = often(r, 50) ? 1000 : 0;
         while (p->clients_count * p->value_bytes / p->line_bytes_ms > NEEDS_MS_MAX)
             p->clients_count--;
-        /* An old client attaches again if its own transfer lasts longer than 0.7 s. */
-        p->has_old_clients &= p->round_trip_ms == 0 &&
-                              (p->stall_ppm == 0 || p->line_bytes_ms >= 50 * BYTES_MS_PER_MBIT);
     }
+    /* An old client attaches again if its own transfer lasts longer than 0.7 s. */
+    p->has_old_clients &=
+        p->round_trip_ms == 0 && (p->stall_ppm == 0 || p->line_bytes_ms >= 50 * BYTES_MS_PER_MBIT);
     if (scene != THIN_CLIENTS && often(r, 30)) {
         p->stopped_count = between(r, 0, p->clients_count / 3);
         p->gone_count = between(r, 0, p->clients_count / 6);
