@@ -73,10 +73,14 @@ static bool stop_holding(struct coord_lock *lock)
 
 static coord_error free_lock(struct call *c, coord_error e)
 {
-    bool was_in_use = c->lock->handed_out;
+    bool may_be_killed = c->lock->handed_out && e != COORD_OK;
+    /* The lock may have the last reference to a closed session. */
+    struct coord_session *s = may_be_killed ? session_ref(c->session) : NULL;
     lock_free(c->lock);
-    if (was_in_use && e != COORD_OK)
+    if (may_be_killed) {
         killed_session_end(c);
+        session_unref(s);
+    }
     return e;
 }
 
