@@ -277,8 +277,7 @@ void rollback_on_promised(struct paxos *p, uint32_t from, uint64_t ballot,
 
 void rollback_on_accepted(struct paxos *p, uint32_t from, const struct message *m)
 {
-    /* Below the barrier, a follower may hold rows of older
-     * ballots. */
+    /* Below the barrier, a follower may hold rows of older ballots. */
     bool logged = !m->unlogged && m->held >= p->leader.barrier_slot;
 
     if (record(p, from, (struct position){m->ballot, logged ? m->held : 0}))

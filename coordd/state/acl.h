@@ -65,11 +65,11 @@ struct acl_verdict {
     bool byzantine;                /* the cell is Byzantine; only set if no list covers the path */
 };
 
-/* True if the cell has any access list. Without one, a right at a path is needed only to set the
- * first list. */
 /* Gives "/" the list anyone=none, which admits only operators, unless it has a list. This is for
  * the first state of a cell or an epoch, so it takes no revision and causes no event. */
 void acl_close_root(struct state *s);
+/* True if the cell has any access list. Without one, a right at a path is needed only to set the
+ * first list. */
 bool acl_any(const struct state *s);
 struct acl_verdict acl_judge(const struct state *s, const char *principal, struct slice path);
 bool acl_allows(const struct state *s, const char *principal, struct slice path,
