@@ -152,6 +152,22 @@ class ShellWatch(unittest.TestCase):
         self.cell.ok("txn", "-f", "-",
                      input="".join(f"put {folder}/{n} {value}\n" for n in names))
 
+    def test_a_replay_says_whether_the_node_existed_after_each_event(self):
+        self.cell.ok("mkdir", "/replayed")
+        revision = str(self.cell.json("stat", "/replayed")["modified_revision"])
+        for words in ("put", "/replayed/a", "1"), ("put", "/replayed/a", "2"), ("lock", "/replayed/a", "--", "true"):
+            self.cell.ok(*words)
+        self.cell.ok("rm", "/replayed/a")
+        self.cell.ok("put", "/replayed/a", "3")
+        lived = [("created", True), ("content", True), ("lock-held", True), ("lock-free", True), ("deleted", False)]
+        for option, wanted in (
+            ("-r", [*lived, ("created", True)]),
+            ("--children", [("child-added", True), ("child-removed", False), ("child-added", True)]),
+        ):
+            running = self.begin(option, "--from", revision, "-o", "json", "/replayed")
+            events = [json.loads(running.line(i)) for i in range(len(wanted))]
+            self.assertEqual([(e["event"], e["exists"]) for e in events], wanted)
+
     def test_behind_what_is_remembered_it_says_so(self):
         deep = "/history/" + "/".join(["x" * 250] * 3)
         names = [f"{i:03}" + "y" * 200 for i in range(120)]
@@ -161,7 +177,7 @@ class ShellWatch(unittest.TestCase):
             self.write_all(deep, names, i)
         running = self.begin("-r", "--from", str(revision), "-o", "json", "/history")
         first = json.loads(running.line(0))
-        self.assertEqual((first["event"], first["path"]), ("resync", "/history"))
+        self.assertEqual((first["event"], first["path"], first["exists"]), ("resync", "/history", None))
         self.cell.ok("put", "/history/later", "1")
         cell.until(lambda: '"/history/later"' in running.said(), 10, "what is later is told")
         for line in running.lines()[1:]:

@@ -41,6 +41,13 @@ struct event_queue {
     uint64_t resynced;          /* events up to this revision are covered by a resync */
 };
 
+/* Returns whether the record says that its node is gone. An overtaken event has no stat either. */
+static inline bool record_is_missing(const struct record *r)
+{
+    return r->kind == COORD_EVENT_DELETED || r->kind == COORD_EVENT_CHILD_REMOVED ||
+           (r->kind == 0 && !r->exists);
+}
+
 void record_release(struct record *r);
 
 void event_queue_init(struct event_queue *q, const char *path, int64_t open_deadline_ms);

@@ -116,8 +116,7 @@ static bool is_lock(const struct record *r)
 /* Returns whether the record has its node's state. ret->value is borrowed from it. */
 static bool state_in(const struct record *r, struct node_state *ret)
 {
-    bool is_missing = r->kind == COORD_EVENT_DELETED || r->kind == COORD_EVENT_CHILD_REMOVED ||
-                      (r->kind == 0 && !r->exists);
+    bool is_missing = record_is_missing(r);
     if (!is_missing && r->value == NULL)
         return false;
     *ret = (struct node_state){.revision = r->revision, .exists = !is_missing};

@@ -51,7 +51,10 @@ static void print_json(const struct record *r)
     json_add_text(object, "event", kind_word(r, r->exists));
     json_add_text(object, "path", r->path);
     json_add_u64(object, "revision", r->revision);
-    json_add_bool(object, "exists", r->exists);
+    if (r->kind == COORD_EVENT_RESYNC)
+        cJSON_AddNullToObject(object, "exists");
+    else
+        json_add_bool(object, "exists", !record_is_missing(r));
     if (r->value != NULL)
         json_add_content(object, "content", r->value, r->value_length);
     if (r->exists)
