@@ -14,19 +14,36 @@
 #include "coordd/os/say.h"
 #include "coordd/settings/config_cells.h"
 #include "coordd/settings/config_text.h"
+#include "coordd/storage/positions_file.h"
 #include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
-static enum err check_exposure(const struct serve_config *config, char *why)
+/* No other server can vouch for such a directory, so it would never vote (epoch_claim.c). */
+static bool is_copy_of_only_server(const char *dir)
+{
+    struct store_identity own;
+    struct cell_config list;
+    return store_peek(dir, &own, &list) == STORE_OK && mask_count(cell_servers(&list)) == 1 &&
+           positions_file_is_copy(dir, own.incarnation);
+}
+
+static enum err check_cell(const struct serve_config *config, char *why)
 {
     char reason[SETTINGS_WHY_BYTES];
     struct exposure e;
-    if (config->dir[0] != '\0' && cell_wish_of(config->dir) != CELL_RUN)
+    bool has_dir = config->dir[0] != '\0';
+    if (has_dir && cell_wish_of(config->dir) != CELL_RUN)
         return ERR_OK;
     exposure_read(config, &e);
-    return exposure_refuses(config, &e, reason)
-               ? settings_refuse(why, "%.330s; " EXPOSURE_REMEDY, reason)
-               : ERR_OK;
+    if (exposure_refuses(config, &e, reason))
+        return settings_refuse(why, "%.330s; " EXPOSURE_REMEDY, reason);
+    if (has_dir && is_copy_of_only_server(config->dir))
+        return settings_refuse(why,
+                               "%.250s was copied, so the cell's only server would not serve; if "
+                               "the original has not run since, delete the copy's `positions`; "
+                               "otherwise stop the server, and run `coordd recover --force`",
+                               config->dir);
+    return ERR_OK;
 }
 
 /* What the directories say about the default cell. */
@@ -57,7 +74,7 @@ static enum err check_found_cells(const struct serve_config *first, struct defau
         struct serve_config *config = config_cell_read(first, dir.text, why);
         count_cell(d, dir.text);
         if (config != NULL)
-            e = check_exposure(config, why);
+            e = check_cell(config, why);
         config_cell_free(config);
     }
     (void)closedir(listing);
@@ -117,7 +134,7 @@ static enum err check_cells(const struct config_cells *all, char *why)
     for (const struct serve_config *c = first; e == ERR_OK && c < first + all->count; c++) {
         e = config_check_together(c, why);
         if (e == ERR_OK)
-            e = check_exposure(c, why);
+            e = check_cell(c, why);
     }
     if (e == ERR_OK && first->dir[0] != '\0')
         e = check_directories(all, why);

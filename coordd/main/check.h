@@ -1,5 +1,5 @@
-/* check.h - `coordd check`: says whether `coordd serve` would accept its settings. It only reads,
- * so it may run beside a server, and as another user. */
+/* check.h - `coordd check`: says whether `coordd serve` would accept its settings and its
+ * directories. It only reads, so it may run beside a server, and as another user. */
 #ifndef COORD_MAIN_CHECK_H
 #define COORD_MAIN_CHECK_H
 

@@ -135,6 +135,7 @@ class Copies(Case):
         c.copy_all()
         self.waits_on_copies(c)
         self.assertIn("file `positions` and restart it", c.server(2).said())
+        cell.run([cell.COORDD, "check", "--dir", c.server(1).directory, *c.arguments(1)], check=True)  # it needs no step
         os.unlink(c.server(2).directory + "/positions")
         c.server(2).stop()
         c.start()
@@ -150,6 +151,8 @@ class Copies(Case):
         server.start()
         says(server, NO_ORIGINAL)
         self.assertFalse(server.has_started())
+        way_on = f'{NO_ORIGINAL}; see "Copies of all directories" in the manual'
+        cell.until(lambda: way_on in c.ctl("--deadline", "1s", "ready").stderr, cell.READY_S, "a client names the way on")
 
 
 class Secured(Case):

@@ -6,6 +6,7 @@ The servers listen beyond loopback, so the tests run in a network namespace of t
 import contextlib
 import json
 import pathlib
+import shutil
 import unittest
 
 from support import cell, fleets, release, unshared
@@ -64,6 +65,28 @@ class Closing(unittest.TestCase):
         cell.run([OLD.coordd, "check", settings], check=True)  # so the way back stays open
         self.upgrade()
         self.assertEqual(self.findings(), [("tls", True)])
+
+    def test_the_check_names_the_step_for_an_only_server_that_was_once_copied(self):
+        own = self.enterContext(contextlib.closing(cell.Cell(1)))
+        server = own.servers[0]
+        self.options[server.id] = ()
+        words = "--dir", server.directory, "--id", "1", "--cell", cell.CELL_ID, "--members", f"1={server.address}"
+        cell.run([OLD.coordd, "init", *words], check=True)
+        self.start(server, OLD.coordd)
+        own.wait_ready()
+        self.assertEqual((self.check(server).returncode, server.stop()), (0, 0))
+        if pathlib.Path(server.directory, "positions").read_bytes()[:8] == bytes(8):
+            self.skipTest("this file system keeps no birth times")
+        server.directory = shutil.copytree(server.directory, server.directory + ".copy")
+        self.start(server, OLD.coordd)
+        own.ok("put", "/since-the-copy", "kept")
+
+        done = self.check(server)
+        self.assertEqual((done.returncode, "delete the copy's `positions`" in done.stderr), (2, True), done.stderr)
+        pathlib.Path(server.directory, "positions").unlink()
+        self.assertEqual((self.check(server).returncode, server.stop()), (0, 0))
+        self.start(server, cell.COORDD)
+        self.assertEqual(own.ok("get", "/since-the-copy").strip(), "kept")
 
     def set_up(self):
         """Returns the options of an operator and of the user alice."""
