@@ -6,6 +6,8 @@ sweeps delete the leaves that they find, until none is left."""
 
 import dataclasses
 import functools
+import itertools
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 from . import errors
@@ -21,6 +23,8 @@ if TYPE_CHECKING:
 LISTINGS_MAX = 128  # in flight
 BATCH_MAX = 100  # deletions in one transaction
 BATCHES_MAX = 16  # in flight
+BYTES_MAX = 256 << 10  # in flight, because on a slow link the session's renewals wait behind them
+PAGE_MAX, STAT_BYTES = 1000, 80  # the children in a page of a listing, and about the size of each without its path
 
 _Page = tuple[dict[str, int], bool]  # each name with its number of children, and whether more follow
 
@@ -28,6 +32,11 @@ _Page = tuple[dict[str, int], bool]  # each name with its number of children, an
 def _page_of(result: Any) -> _Page:
     entries = (result.listing.entries[i] for i in range(result.listing.count))
     return {text_of(entry.name): entry.stat.children_count for entry in entries}, result.listing.more
+
+
+def _count_within_bytes(sizes: Iterable[int]) -> int:
+    """How many of the requests may be in flight. The last of them may exceed the limit."""
+    return 1 + sum(total < BYTES_MAX for total in itertools.accumulate(sizes))
 
 
 @dataclasses.dataclass
@@ -49,12 +58,14 @@ class _Deletion:
         except errors.NoNode:
             return {}, False
 
-    async def sweep(self, folders: list[str]) -> set[str]:
-        """Dooms the descendants of the folders, and returns those folders that have any."""
+    async def sweep(self, folders: dict[str, int]) -> set[str]:
+        """Takes folders with their numbers of children. Dooms their descendants, and returns those that have any."""
         parents: set[str] = set()
         unread = [(folder, "") for folder in folders]
         while unread:
-            asked, unread = unread[:LISTINGS_MAX], unread[LISTINGS_MAX:]
+            asked = unread[:LISTINGS_MAX]
+            del asked[_count_within_bytes(min(folders[path], PAGE_MAX) * (STAT_BYTES + len(path)) for path, _ in asked):]
+            del unread[:len(asked)]
             pages = await together(self.cell._wait, [functools.partial(self.read_page, *place) for place in asked])
             children: dict[str, int] = {}
             for (folder, _), page in zip(asked, pages):
@@ -66,7 +77,7 @@ class _Deletion:
                     parents.add(folder)
                     if has_more:
                         unread.append((folder, next(reversed(names))))
-            deeper = await self.sweep([path for path, count in children.items() if count])
+            deeper = await self.sweep({path: count for path, count in children.items() if count})
             self.doomed += [path for path in children if not (self.takes_only_leaves and path in deeper)]
             while len(self.doomed) >= self.window * BATCH_MAX:
                 await self.commit_window()
@@ -83,8 +94,9 @@ class _Deletion:
         return txn
 
     async def commit_window(self) -> None:
-        count = self.window * BATCH_MAX
-        paths, self.doomed = self.doomed[:count], self.doomed[count:]
+        paths = self.doomed[:self.window * BATCH_MAX]
+        del paths[_count_within_bytes(map(len, paths)):]
+        del self.doomed[:len(paths)]
         batches = [self.transaction(paths[first:first + BATCH_MAX]) for first in range(0, len(paths), BATCH_MAX)]
         left_to_next_sweep = (errors.NoNode,) if self.takes_only_leaves else (errors.NoNode, errors.NotEmpty)
         for outcome in await together(self.cell._wait, [batch._commit_through for batch in batches]):
@@ -100,6 +112,7 @@ async def delete_descendants(cell: "BaseCell", top: str, generation: int | None,
     if top.rstrip("/").count("/") == (2 if top.startswith("/ls/") else 0):
         raise errors.Invalid(f"{top}: the root cannot be deleted")
     deletion = _Deletion(cell, top, instance or found.instance, generation, sequencer)
-    while await deletion.sweep([top]):
-        await deletion.commit_window()
+    while await deletion.sweep({top: found.children_count}):
+        while deletion.doomed:
+            await deletion.commit_window()
         deletion.takes_only_leaves = True

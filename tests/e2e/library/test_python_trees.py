@@ -5,7 +5,7 @@ import asyncio
 import unittest
 from unittest import mock
 
-from support import cell, distance, package
+from support import cell, distance, narrow, package
 
 import coord
 import coord.aio
@@ -42,6 +42,17 @@ class RoundTrips(unittest.TestCase):
         self.addCleanup(lambda: runner.run(own.close()))
         paths = ["/t/" + "/".join(f"{number:08b}") for number in range(256)] + folders("/t/flat", 45)
         self.check(paths, lambda: runner.run(own.delete("/t", recursive=True)))
+
+
+class SlowLink(unittest.TestCase):
+    def test_no_more_is_in_flight_than_arrives_within_the_timeout(self):
+        own = self.enterContext(narrow.NarrowCell(1, options=cell.STEADY))
+        c = self.enterContext(coord.connect(own.endpoints, ttl=60))
+        create(c, folders("/t", 128, 200))
+        own.narrow_to_clients(200_000)
+        with coord.connect(own.endpoints, ttl=60, timeout=5) as hasty:
+            hasty.delete("/t", recursive=True)
+        self.assertFalse(c.exists("/t"))
 
 
 class Outcomes(package.Connected):
