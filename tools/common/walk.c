@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/units.h"
+#include "libcoord/clock/lease_clock.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/unreadable.h"
@@ -25,6 +27,12 @@ enum { SHORT_BYTES = 2048, SHORT_CHILDREN = 16, LONG_COST = 8 };
 enum { WINDOW = WALK_REQUESTS_MAX * LONG_COST };
 _Static_assert((int)WINDOW <= (int)COORD_ASYNC_MAX, "a session refuses more");
 
+/* On a slow link, the last request and the session's renewals wait behind all answers in flight. So
+ * the expected bytes of those are limited too. If an answer takes at most QUICK_MS longer than the
+ * fastest, the limit rises to twice the bytes that were in flight with it. */
+enum { FLIGHT_BYTES_FIRST = 256 << 10, QUICK_MS = 500 };
+enum { STAT_BYTES = 80, PAGE_CHILDREN = 1000 }; /* what a server sends, about and at most */
+
 struct tally {
     coord_stat before; /* of the parent */
     size_t listed;
@@ -38,7 +46,9 @@ struct task {
     size_t source;
     char *path, *after; /* owned; `after` may be NULL, and is the child in TASK_PARENT */
     bool is_short;
-    size_t cost, answers_at_start;
+    size_t content_bytes; /* as listed */
+    size_t cost, expected_bytes, flight_bytes_at_start, answers_at_start;
+    int64_t started_ns;
     struct tally tally;
     char *who; /* owned; in TASK_PARENT our own name, about which we may always ask */
 };
@@ -51,7 +61,9 @@ struct walker {
     pthread_mutex_t mutex; /* guards the rest */
     pthread_cond_t has_room;
     struct task *queue, **tail; /* owned */
-    size_t in_flight, window, pushed, answers, visited, bytes;
+    size_t in_flight, window, pushed, answers, visited, leaves, bytes;
+    size_t flight_bytes, flight_bytes_max;
+    int64_t fastest_ns;
     bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
     coord_error error;
 };
@@ -117,11 +129,13 @@ static void visit(struct walker *k, struct walk_node node)
         node.value = "";
     k->w->visit(k->w->context, &node);
     k->visited++;
-    if (!k->sources[node.source].subtree || node.stat->children_count == 0 ||
-        (k->w->enters != NULL && !k->w->enters(k->w->context, &node)))
+    k->leaves += node.stat->children_count == 0;
+    if (!k->sources[node.source].subtree || node.stat->children_count == 0)
         return;
-    bool lists = k->w->skips_values ||
-                 (k->w->children_max != 0 && node.stat->children_count > k->w->children_max);
+    enum walk_entry entry = k->w->enter != NULL ? k->w->enter(k->w->context, &node) : WALK_WHOLE;
+    if (entry == WALK_SKIP)
+        return;
+    bool lists = k->w->skips_values || entry == WALK_LISTED;
     struct task *t = push(k, lists ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL);
     t->tally = (struct tally){.before = *node.stat};
     t->is_short = k->w->skips_values && node.stat->children_count <= SHORT_CHILDREN;
@@ -155,11 +169,14 @@ static void take_page(struct walker *k, const struct task *t, const coord_listin
 {
     for (size_t i = 0; i < page->count && t->tally.recounts == 0; i++) {
         char *path = tree_path(t->path, page->entries[i].name);
-        if (k->w->skips_values)
-            visit(k, (struct walk_node){t->source, path, "", 0, &page->entries[i].stat});
-        else
-            push(k, TASK_NODE, t->source, path, NULL)->is_short =
-                page->entries[i].stat.content_bytes <= SHORT_BYTES;
+        const coord_stat *stat = &page->entries[i].stat;
+        if (k->w->skips_values) {
+            visit(k, (struct walk_node){t->source, path, "", 0, stat});
+        } else if (k->w->wants == NULL || k->w->wants(k->w->context, path)) {
+            struct task *read = push(k, TASK_NODE, t->source, path, NULL);
+            read->content_bytes = stat->content_bytes;
+            read->is_short = stat->content_bytes <= SHORT_BYTES;
+        }
         free(path);
     }
     bool more = page->more && page->count > 0;
@@ -204,6 +221,7 @@ static void take_failure(struct walker *k, const struct task *t, const coord_res
         k->window = (k->window + 1) / 2;
         struct task *again = push(k, t->kind, t->source, t->path, t->after);
         again->tally = t->tally;
+        again->content_bytes = t->content_bytes;
         again->who = t->who != NULL ? memory_join(t->who, "", "") : NULL;
     } else {
         problem_set(k->why, "%s: %s (%s)", t->path, coord_error_text(r->error), r->detail);
@@ -235,13 +253,52 @@ static void take(struct walker *k, const struct task *t, const coord_result *r)
         push(k, TASK_NODE, t->source, t->after, NULL);
 }
 
+/* It lacks the contents that no listing has shown. */
+static size_t expected_bytes(const struct task *t)
+{
+    size_t count = 1;
+    if (t->kind == TASK_PAGE || t->kind == TASK_CHILDREN)
+        count = t->tally.before.children_count;
+    return t->content_bytes +
+           (count < PAGE_CHILDREN ? count : PAGE_CHILDREN) * (STAT_BYTES + strlen(t->path));
+}
+
+static bool has_room(const struct walker *k)
+{
+    return k->in_flight < k->window && k->flight_bytes < k->flight_bytes_max;
+}
+
+static void enter_flight(struct walker *k, struct task *t, bool has_session)
+{
+    t->cost = t->is_short && has_session ? 1 : LONG_COST;
+    t->expected_bytes = expected_bytes(t);
+    k->in_flight += t->cost;
+    k->flight_bytes += t->expected_bytes;
+    t->flight_bytes_at_start = k->flight_bytes;
+    t->answers_at_start = k->answers;
+    t->started_ns = lease_clock_ns();
+}
+
+static void leave_flight(struct walker *k, const struct task *t, coord_error error)
+{
+    int64_t took_ns = lease_clock_ns() - t->started_ns;
+    k->in_flight -= t->cost;
+    k->flight_bytes -= t->expected_bytes;
+    if (error != COORD_OK)
+        return;
+    k->fastest_ns = ns_min(k->fastest_ns, took_ns);
+    if (took_ns <= k->fastest_ns + ms_to_ns(QUICK_MS) &&
+        k->flight_bytes_max < 2 * t->flight_bytes_at_start)
+        k->flight_bytes_max = 2 * t->flight_bytes_at_start;
+}
+
 static void on_answer(void *context, const coord_result *result)
 {
     struct task *t = context;
     struct walker *k = t->walker;
     pthread_mutex_lock(&k->mutex);
     take(k, t, result);
-    k->in_flight -= t->cost;
+    leave_flight(k, t, result->error);
     task_free(t);
     bool has_next_page = k->queue != NULL && k->queue->kind == TASK_PAGE && k->queue->after != NULL;
     if (k->in_flight <= k->window - k->window / 8 || has_next_page)
@@ -291,10 +348,17 @@ static void move_to_session(struct walk *w)
 coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                      struct problem *why)
 {
-    struct walker k = {.w = w, .sources = sources, .why = why, .tail = &k.queue, .window = WINDOW};
+    struct walker k = {.w = w,
+                       .sources = sources,
+                       .why = why,
+                       .tail = &k.queue,
+                       .window = WINDOW,
+                       .flight_bytes_max = FLIGHT_BYTES_FIRST,
+                       .fastest_ns = INT64_MAX};
     coord_session *given = w->session;
     bool is_long = false;
     w->oldest_revision = UINT64_MAX;
+    w->is_partial = false;
     k.has_lists = memory_resize(NULL, count, sizeof(*k.has_lists));
     for (size_t i = 0; i < count; i++) {
         k.has_lists[i] = false;
@@ -304,9 +368,10 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
     pthread_cond_init(&k.has_room, NULL);
     pthread_mutex_lock(&k.mutex);
     while (k.queue != NULL || k.in_flight > 0) {
-        if (k.queue == NULL || k.in_flight >= k.window) {
+        if (k.queue == NULL || !has_room(&k)) {
             pthread_cond_wait(&k.has_room, &k.mutex);
-        } else if (k.error != COORD_OK) {
+        } else if (k.error != COORD_OK || (w->leaves_max != 0 && k.leaves >= w->leaves_max)) {
+            w->is_partial = true;
             task_free(pop(&k));
         } else if (!is_long && k.pushed > SESSIONLESS_REQUESTS_MAX) {
             is_long = true;
@@ -317,9 +382,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
             bool has_session = w->client == NULL || w->session != given;
             struct task *t = pop(&k);
             size_t done = k.visited > k.answers ? k.visited : k.answers;
-            t->answers_at_start = k.answers;
-            t->cost = t->is_short && has_session ? 1 : LONG_COST;
-            k.in_flight += t->cost;
+            enter_flight(&k, t, has_session);
             pthread_mutex_unlock(&k.mutex);
             start(w, t);
             if (w->progress.update != NULL)

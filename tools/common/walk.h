@@ -21,6 +21,13 @@ struct walk_node {
     const coord_stat *stat;
 };
 
+/* How the children of a parent are read. */
+enum walk_entry {
+    WALK_SKIP,
+    WALK_WHOLE,  /* in one answer, if they fit */
+    WALK_LISTED, /* they are listed, and then each is read alone */
+};
+
 struct walk_progress {
     void (*update)(void *context, size_t done, size_t total); /* may be NULL */
     void *context;
@@ -35,18 +42,22 @@ struct walk {
     /* COORD_STALE needs `client` in place of `session`. It and COORD_QUORUM need the next two. */
     coord_freshness freshness;
     bool skips_values;
-    bool skips_islands;  /* the readable nodes below unreadable ones */
-    size_t bytes_max;    /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
-    size_t children_max; /* a parent with more is listed, and each is read alone; 0: no limit */
+    bool skips_islands; /* the readable nodes below unreadable ones */
+    size_t bytes_max;   /* of all visited nodes; beyond it, the walk fails with TOO_LARGE */
+    size_t
+        leaves_max; /* once so many childless nodes are visited, no request begins; 0: no limit */
     /* Runs on a library thread, one call at a time. */
     void (*visit)(void *context, const struct walk_node *node);
-    /* Optional. After the visit of a parent, whether its descendants are read. */
-    bool (*enters)(void *context, const struct walk_node *node);
+    /* Optional, and called after the visit of a parent. The default is WALK_WHOLE. */
+    enum walk_entry (*enter)(void *context, const struct walk_node *node);
+    /* Optional. Whether a listed child is read and visited. */
+    bool (*wants)(void *context, const char *path);
     void *context;
     struct walk_progress progress;
     /* Borrowed; gets the numbers of hidden children (unreadable.h). Only subtrees need it. */
     struct tree *unreadable;
     uint64_t oldest_revision; /* a result: the lowest that any answer had */
+    bool is_partial;          /* a result: an error or leaves_max has left nodes unread */
 };
 
 /* Visited paths have no /ls/CELL prefix. */

@@ -2,6 +2,7 @@
 """Commands on large trees, under a rate quota and on a slow link."""
 
 import json
+import random
 import unittest
 
 from support import cell, metrics, secure
@@ -53,6 +54,62 @@ class SlowLink(unittest.TestCase):
             for count in "created", "unchanged":
                 done = own.json("import", "--deadline", "6s", input=given, seconds=cell.deadline(120))
                 self.assertEqual(done[count], 3072)
+
+
+class Bytes(unittest.TestCase):
+    """What a command transfers, which on a slow link is its time."""
+
+    def setUp(self):
+        self.cell = self.enterContext(NarrowCell(1, options=cell.STEADY))
+
+    def fill(self, nodes):
+        self.cell.ok("import", input=lines(nodes))
+
+    def received(self, *words, code=0, **options):
+        before = self.cell.carried_to_clients()
+        done = self.cell.ctl(*words, seconds=cell.deadline(120), **options)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return self.cell.carried_to_clients() - before
+
+    def test_an_import_reads_no_value_of_another_node(self):
+        for top, count in ("/few", 10), ("/many", 60):
+            self.fill({f"{top}/large{number}": "x" * 100_000 for number in range(count)})
+            given = lines({f"{top}/small{number}": "v" for number in range(300)})
+            self.assertLess(self.received("import", input=given), 100_000)
+            self.assertEqual(self.cell.json("import", input=given)["unchanged"], 301)
+
+    def test_a_transaction_may_take_longer_than_one_deadline(self):
+        self.cell.narrow(300_000, 10)
+        given = lines({f"/app/{number}": "x" * 20_000 for number in range(100)})
+        done = self.cell.json("import", "--deadline", "5s", input=given, seconds=cell.deadline(120))
+        self.assertEqual((done["created"], done["transactions"]), (101, 1))
+
+    def test_a_walk_asks_for_no_more_than_arrives_within_its_deadline(self):
+        self.fill({f"/wide/{number}": "x" * 2000 for number in range(1100)})
+        self.fill({f"/deep/{number % 128}/{number}": "" for number in range(128 * 250)})
+        commands = ("export", "/wide"), ("ls", "-R", "/deep")
+        needed = [self.received(*words) for words in commands]
+        self.cell.narrow(300_000, 10)
+        for words, count in zip(commands, needed):
+            self.assertLess(self.received(*words, "--deadline", "5s"), 1.1 * count, words)
+
+    def test_a_deletion_does_not_list_the_whole_tree_again_after_an_error(self):
+        self.fill({f"/app/{number:05}": "" for number in range(30_000)})
+        whole = self.received("ls", "-R", "/app")
+        self.enterContext(self.cell.begin("lock", "--ttl", "60s", "/app/00600")).line()
+        self.assertLess(self.received("rm", "-r", "/app", code=1), 1.7 * whole)
+        self.assertIn("/app/00600: ", self.cell.ctl("rm", "-r", "/app").stderr)
+
+    def test_a_deletion_finishes_while_others_delete_in_the_tree(self):
+        paths = [f"/app/{number % 5}/{number % 1500}/{number}" for number in range(15_000)]
+        self.fill(dict.fromkeys(paths, ""))
+        self.cell.narrow(0, 5)
+        with self.cell.begin("rm", "-r", "/app") as removal:
+            for path in random.Random(1).sample(paths, 1000):
+                if removal.process.poll() is None:
+                    self.cell.ctl("rm", path)
+            self.assertEqual(removal.wait(), 0, removal.complained())
+        self.assertEqual(self.cell.ctl("stat", "/app").returncode, 1)
 
 
 if __name__ == "__main__":

@@ -7,9 +7,13 @@
 #include "tools/coordctl/cli/commits.h"
 #include "tools/coordctl/commands/node/stats.h"
 
+enum { LEAVES_MIN = 1000 }; /* one page of a listing */
+
 struct pruning {
     struct cell *cell;
-    coord_txn *txn; /* owned; NULL while no delete waits */
+    bool is_partial;   /* only a part of the tree was read */
+    size_t left_count; /* of the nodes with unread children; they stay, as do their ancestors */
+    coord_txn *txn;    /* owned; NULL while no delete waits */
     size_t parts_count, bytes;
     struct commits commits;
 };
@@ -39,24 +43,31 @@ static bool add_descendants(struct pruning *p, const char *path, const struct tr
 {
     bool ok = true;
     for (size_t i = 0; ok && i < node->count; i++) {
-        char *child = tree_path(path, node->children[i].name);
-        ok = add_descendants(p, child, &node->children[i]) && add_delete(p, child);
-        free(child);
+        const struct tree *child = &node->children[i];
+        char *child_path = tree_path(path, child->name);
+        size_t left_before = p->left_count;
+        ok = add_descendants(p, child_path, child);
+        p->left_count += p->is_partial && child->count < stats_of(child).children_count;
+        if (ok && p->left_count == left_before)
+            ok = add_delete(p, child_path);
+        free(child_path);
     }
     return ok;
 }
 
-size_t prune_tree(struct cell *cell, const char *path)
+size_t prune_tree(struct cell *cell, const char *path, size_t *leaves_max)
 {
     struct pruning p = {.cell = cell, .commits.deadline_ms = cell->deadline_ms};
-    struct stats s = {0};
+    struct stats s = {.leaves_max = *leaves_max};
     struct problem why;
-    if (stats_read(cell, path, COORD_LEASE, &s, &why) == COORD_OK &&
-        add_descendants(&p, path, &s.nodes) && p.txn != NULL)
+    coord_error error = stats_read(cell, path, COORD_LEASE, &s, &why);
+    p.is_partial = s.is_partial;
+    if (error == COORD_OK && add_descendants(&p, path, &s.nodes) && p.txn != NULL)
         (void)end_txn(&p);
     (void)commits_run(&p.commits);
     coord_txn_free(p.txn);
     tree_release(&s.nodes);
     tree_release(&s.unreadable);
+    *leaves_max = LEAVES_MIN + p.commits.done_parts_count * 2;
     return p.commits.done_parts_count;
 }

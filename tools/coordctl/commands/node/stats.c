@@ -41,11 +41,13 @@ coord_error stats_read(struct cell *cell, const char *path, coord_freshness fres
                      .skips_values = true,
                      .skips_islands = true,
                      .bytes_max = SIZE_MAX,
+                     .leaves_max = s->leaves_max,
                      .visit = keep,
                      .context = &r,
                      .unreadable = &s->unreadable};
     coord_error error = walk_run(&w, &(struct source){path, true}, 1, why);
     s->revision = w.oldest_revision;
+    s->is_partial = w.is_partial;
     return error;
 }
 

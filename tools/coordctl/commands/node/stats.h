@@ -10,6 +10,8 @@ struct stats {
     struct tree nodes;      /* relative to the node that was read; see stats_of */
     struct tree unreadable; /* for unreadable_finish; the caller releases both */
     uint64_t revision;      /* who watches from there misses nothing */
+    size_t leaves_max;      /* as in struct walk; the caller may set it */
+    bool is_partial;        /* likewise; a result */
 };
 
 /* Reads the node and its descendants. If the node is missing, s->nodes does not exist. */

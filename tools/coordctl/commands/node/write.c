@@ -259,6 +259,7 @@ struct removal {
     char **paths; /* owned, and each of them; a stack */
     size_t count, capacity;
     size_t deleted_count; /* of the deletes that the cell has confirmed */
+    size_t leaves_max;    /* of prune_tree */
 };
 
 static void push(struct removal *r, char *path)
@@ -273,7 +274,7 @@ static void push(struct removal *r, char *path)
 /* Or deletes some of them at once, and sets *pruned. */
 static coord_error push_children(struct removal *r, const char *path, bool *pruned)
 {
-    size_t pruned_count = prune_tree(r->cell, path);
+    size_t pruned_count = prune_tree(r->cell, path, &r->leaves_max);
     r->deleted_count += pruned_count;
     *pruned = pruned_count > 0;
     if (*pruned)
