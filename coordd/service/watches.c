@@ -42,10 +42,10 @@ AVL_BY_NUMBER(by_id, struct watch, by_id, id)
 
 static struct watched *watched_of(struct service *sv, const struct watch *watch, struct slice path)
 {
-    struct watched_key key = {path,
-                              (uint32_t)(watch->content | watch->lock << 1 | watch->subtree << 2 |
-                                         watch->children << 3 | watch->folder << 4),
-                              watch->stream->principal};
+    uint32_t kinds = (watch->content ? 1u : 0) | (watch->lock ? 2u : 0) |
+                     (watch->subtree ? 4u : 0) | (watch->children ? 8u : 0) |
+                     (watch->folder ? 16u : 0);
+    struct watched_key key = {path, kinds, watch->stream->principal};
     struct avl_node *node = avl_find(&sv->watched, &key, by_path);
     size_t principal_bytes = strlen(key.principal) + 1;
     struct watched *w;

@@ -18,7 +18,7 @@
 
 static void item_free(struct dispatch_item *i)
 {
-    if (i->spare_bytes > 0)
+    if (i->watch != NULL && i->spare_bytes > 0)
         atomic_fetch_sub(&i->watch->session->client->dispatch.spare_bytes, i->spare_bytes);
     session_unref(i->session);
     watch_unref(i->watch);

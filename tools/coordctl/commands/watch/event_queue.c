@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "libcoord/base/check.h"
 #include "tools/common/memory.h"
 #include "tools/coordctl/cli/signals.h"
 
@@ -43,6 +44,7 @@ static size_t bytes_of(const struct record *r)
 
 static void append(struct event_queue *q, const coord_event *event)
 {
+    CHECK(q->capacity > 0);
     if (q->count == q->capacity) {
         q->records = memory_resize(q->records, 2 * q->capacity, sizeof *q->records);
         memcpy(q->records + q->capacity, q->records, q->first * sizeof *q->records);
