@@ -24,6 +24,7 @@ LISTINGS_MAX = 128  # in flight
 BATCH_MAX = 100  # deletions in one transaction
 BATCHES_MAX = 16  # in flight
 BYTES_MAX = 256 << 10  # in flight, because on a slow link the session's renewals wait behind them
+IDLE_SWEEPS_MAX = 3  # after more, a folder that is not empty has hidden children rather than new ones
 PAGE_MAX, STAT_BYTES = 1000, 80  # the children in a page of a listing, and about the size of each without its path
 
 _Page = tuple[dict[str, int], bool]  # each name with its number of children, and whether more follow
@@ -47,6 +48,7 @@ class _Deletion:
     generation: int | None
     sequencer: str | None
     takes_only_leaves: bool = False
+    idle_sweeps: int = 0  # that have ended since the last deletion
     doomed: list[str] = dataclasses.field(default_factory=list)  # children before their parent
     # The transactions in flight. It doubles with each round, so that an early refusal stops the deletion at once.
     window: int = 1
@@ -98,9 +100,11 @@ class _Deletion:
         del paths[_count_within_bytes(map(len, paths)):]
         del self.doomed[:len(paths)]
         batches = [self.transaction(paths[first:first + BATCH_MAX]) for first in range(0, len(paths), BATCH_MAX)]
-        left_to_next_sweep = (errors.NoNode,) if self.takes_only_leaves else (errors.NoNode, errors.NotEmpty)
+        left_to_next_sweep = (errors.NoNode,) if self.idle_sweeps > IDLE_SWEEPS_MAX else (errors.NoNode, errors.NotEmpty)
         for outcome in await together(self.cell._wait, [batch._commit_through for batch in batches]):
-            if isinstance(outcome, errors.Error) and not isinstance(outcome, left_to_next_sweep):
+            if not isinstance(outcome, errors.Error):
+                self.idle_sweeps = 0
+            elif not isinstance(outcome, left_to_next_sweep):
                 raise outcome
         self.window = min(2 * self.window, BATCHES_MAX)
 
@@ -116,3 +120,4 @@ async def delete_descendants(cell: "BaseCell", top: str, generation: int | None,
         while deletion.doomed:
             await deletion.commit_window()
         deletion.takes_only_leaves = True
+        deletion.idle_sweeps += 1

@@ -5,7 +5,7 @@ import asyncio
 import unittest
 from unittest import mock
 
-from support import cell, distance, narrow, package
+from support import cell, distance, narrow, package, secure
 
 import coord
 import coord.aio
@@ -55,14 +55,23 @@ class SlowLink(unittest.TestCase):
         self.assertFalse(c.exists("/t"))
 
 
+class Hidden(unittest.TestCase):
+    def test_it_ends_at_an_unreadable_child(self):
+        own = self.enterContext(secure.Secured(1))
+        own.ok("put", "--parents", "/t/folder/secret", "v")
+        own.ok("acl", "set", "/t/folder/secret", "alice=none")
+        with coord.connect(own.endpoints, tls=str(own.certs.user("alice"))) as c:
+            self.assertRaisesRegex(coord.NotEmpty, "/t/folder", c.delete, "/t", recursive=True)
+
+
 class Outcomes(package.Connected):
-    def delete_after(self, change, top):
-        """Makes the change after the tree was listed, and before anything is deleted."""
-        commit_window, changes = _trees._Deletion.commit_window, [change]
+    def delete_after(self, top, *changes):
+        """Makes each change after a listing of the tree, and before the deletions that follow it."""
+        commit_window, left = _trees._Deletion.commit_window, list(changes)
 
         def change_and_commit(deletion):
-            while changes:
-                changes.pop()()
+            if left:
+                left.pop(0)()
             return commit_window(deletion)
 
         with mock.patch.object(_trees._Deletion, "commit_window", change_and_commit):
@@ -83,10 +92,15 @@ class Outcomes(package.Connected):
 
     def test_others_may_delete_and_create_nodes_meanwhile(self):
         create(self.c, folders("/busy", 20))
-        self.delete_after(lambda: self.c.delete("/busy/007/0"), "/busy")
+        self.delete_after("/busy", lambda: self.c.delete("/busy/007/0"))
         create(self.c, folders("/busy", 20))
-        self.delete_after(lambda: self.c.create("/busy/007/new/deep", parents=True), "/busy")
+        self.delete_after("/busy", lambda: self.c.create("/busy/007/new/deep", parents=True))
         self.assertFalse(self.c.exists("/busy"))
+
+    def test_a_leaf_may_get_a_child_during_a_later_sweep(self):
+        create(self.c, folders("/grows", 20))
+        self.delete_after("/grows", lambda: self.c.create("/grows/007/new"), lambda: self.c.create("/grows/008/0/new"))
+        self.assertFalse(self.c.exists("/grows"))
 
     def test_a_tree_that_took_the_place_of_the_old_one_stays(self):
         def replace():
@@ -94,7 +108,7 @@ class Outcomes(package.Connected):
             create(self.c, folders("/again", 3))
 
         create(self.c, folders("/again", 3))
-        self.assertRaises(coord.Error, self.delete_after, replace, "/again")
+        self.assertRaises(coord.Error, self.delete_after, "/again", replace)
         self.assertEqual([self.c.list(f"/again/{name}") for name in self.c.list("/again")], [["0"]] * 3)
 
     def test_a_cancelled_delete_leaves_no_call_behind(self):
