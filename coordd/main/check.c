@@ -12,19 +12,26 @@
 #include "coordd/main/default_cell.h"
 #include "coordd/main/supervisor.h"
 #include "coordd/os/say.h"
+#include "coordd/paxos/rollback.h"
 #include "coordd/settings/config_cells.h"
 #include "coordd/settings/config_text.h"
 #include "coordd/storage/positions_file.h"
 #include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
-/* No other server can vouch for such a directory, so it would never vote (epoch_claim.c). */
+/* No other server can vouch for such a directory, so it would never vote (epoch_claim.c). The list
+ * of store_peek can lack the latest members, so the table must agree with it. */
 static bool is_copy_of_only_server(const char *dir)
 {
     struct store_identity own;
     struct cell_config list;
-    return store_peek(dir, &own, &list) == STORE_OK && mask_count(cell_servers(&list)) == 1 &&
-           positions_file_is_copy(dir, own.incarnation);
+    struct buffer table = BUFFER_INIT;
+    bool is_such = store_peek(dir, &own, &list) == STORE_OK &&
+                   mask_count(cell_servers(&list)) == 1 &&
+                   positions_file_peek(dir, own.incarnation, &table) &&
+                   !rollback_names_peer(buffer_slice(&table), own.incarnation);
+    buffer_release(&table);
+    return is_such;
 }
 
 static enum err check_cell(const struct serve_config *config, char *why)
@@ -38,11 +45,12 @@ static enum err check_cell(const struct serve_config *config, char *why)
     if (exposure_refuses(config, &e, reason))
         return settings_refuse(why, "%.330s; " EXPOSURE_REMEDY, reason);
     if (has_dir && is_copy_of_only_server(config->dir))
-        return settings_refuse(why,
-                               "%.250s was copied, so the cell's only server would not serve; if "
-                               "the original has not run since, delete the copy's `positions`; "
-                               "otherwise stop the server, and run `coordd recover --force`",
-                               config->dir);
+        return settings_refuse(
+            why,
+            "%.250s was copied, so the cell's only server would not serve; if "
+            "the original has not run since, delete the copy's `positions`; "
+            "otherwise stop the server, and run `coordd recover --force --dir DIR`",
+            config->dir);
     return ERR_OK;
 }
 

@@ -27,6 +27,19 @@ static bool decode(struct slice bytes, struct rollback_table *table, uint32_t *r
     return reader_done(&r) && bytes.length > ROW_BYTES && verdict <= ROLLBACK_OUTDATED;
 }
 
+bool rollback_names_peer(struct slice bytes, uint64_t own_incarnation)
+{
+    struct rollback_table table;
+    uint32_t hold;
+
+    if (!decode(bytes, &table, &hold))
+        return false;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++)
+        if (table.incarnations[i] != 0 && table.incarnations[i] != own_incarnation)
+            return true;
+    return false;
+}
+
 struct blob *paxos_positions(const struct paxos *p)
 {
     const struct rollback_table *table = &p->rollback.table;

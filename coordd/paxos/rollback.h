@@ -70,4 +70,7 @@ struct rollback {
     int64_t share_at_ns, shared_ns, chosen_ns, confirm_at_ns;
 };
 
+/* Returns whether a saved table has a row of another member. */
+bool rollback_names_peer(struct slice bytes, uint64_t own_incarnation);
+
 #endif

@@ -74,12 +74,11 @@ enum store_result positions_file_open(struct positions_file *f, const char *dire
     return directory_sync(directory, why, why_bytes);
 }
 
-bool positions_file_is_copy(const char *directory, uint64_t incarnation)
+bool positions_file_peek(const char *directory, uint64_t incarnation, struct buffer *table)
 {
     char path[STORE_PATH_BYTES], why[1];
     uint8_t sector[POSITIONS_FILE_BYTES];
     struct positions_file f = {.fd = -1, .incarnation = incarnation};
-    struct buffer table = BUFFER_INIT;
     bool is_copy = false;
 
     if (directory_path(directory, POSITIONS_FILE, path, why, sizeof why) == STORE_OK)
@@ -88,8 +87,7 @@ bool positions_file_is_copy(const char *directory, uint64_t incarnation)
         return false;
     f.stamp = stamp_of(f.fd);
     if (pread(f.fd, sector, sizeof sector, 0) == sizeof sector)
-        (void)decode(&f, slice_of(sector, sizeof sector), &table, &is_copy);
-    buffer_release(&table);
+        (void)decode(&f, slice_of(sector, sizeof sector), table, &is_copy);
     positions_file_close(&f);
     return is_copy;
 }

@@ -26,9 +26,9 @@ struct positions_file {
 MUST_USE enum store_result positions_file_open(struct positions_file *f, const char *directory,
                                                uint64_t incarnation, struct buffer *table,
                                                bool *ret_copied, char *why, size_t why_bytes);
-/* Returns what positions_file_open would set *ret_copied to, or false if it cannot read the file.
- * It writes nothing, so it may run beside a server. */
-bool positions_file_is_copy(const char *directory, uint64_t incarnation);
+/* Reads the file as positions_file_open does, and returns whether it is a copy; false if it cannot
+ * be read. It writes nothing, so it may run beside a server. */
+bool positions_file_peek(const char *directory, uint64_t incarnation, struct buffer *table);
 /* These two return 0 or an errno. */
 int positions_file_write(const struct positions_file *f, struct slice table);
 int positions_file_sync(const struct positions_file *f);

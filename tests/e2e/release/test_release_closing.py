@@ -88,6 +88,16 @@ class Closing(unittest.TestCase):
         self.start(server, cell.COORDD)
         self.assertEqual(own.ok("get", "/since-the-copy").strip(), "kept")
 
+    def test_the_check_accepts_the_copy_of_a_server_that_is_no_longer_alone(self):
+        own = self.enterContext(cell.Cell(1))
+        server = own.servers[0]
+        own.add()
+        own.ok("put", "/replicated", "v")
+        self.assertEqual(server.stop(), 0)
+        server.directory, self.options[server.id] = shutil.copytree(server.directory, server.directory + ".copy"), ()
+        done = self.check(server)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def set_up(self):
         """Returns the options of an operator and of the user alice."""
         prod = self.top / "prod"
