@@ -28,9 +28,10 @@ enum { WINDOW = WALK_REQUESTS_MAX * LONG_COST };
 _Static_assert((int)WINDOW <= (int)COORD_ASYNC_MAX, "a session refuses more");
 
 /* On a slow link, the last request and the session's renewals wait behind all answers in flight. So
- * the expected bytes of those are limited too. If an answer takes at most QUICK_MS longer than the
- * fastest, the limit rises to twice the bytes that were in flight with it. */
-enum { FLIGHT_BYTES_FIRST = 256 << 10, QUICK_MS = 500 };
+ * the expected bytes of those are limited too. A large answer may need two round trips, and its
+ * further delay shows how fast the link has carried what was in flight. The limit rises to what the
+ * link carries in QUEUE_MS and those round trips. */
+enum { FLIGHT_BYTES_FIRST = 256 << 10, QUEUE_MS = 1000, GROWTH_MAX = 8 };
 enum { STAT_BYTES = 80, PAGE_CHILDREN = 1000 }; /* what a server sends, about and at most */
 
 struct tally {
@@ -46,6 +47,7 @@ struct task {
     size_t source;
     char *path, *after; /* owned; `after` may be NULL, and is the child in TASK_PARENT */
     bool is_short;
+    bool may_gather;      /* a TASK_CHILDREN may follow this page */
     size_t content_bytes; /* as listed */
     size_t cost, expected_bytes, flight_bytes_at_start, answers_at_start;
     int64_t started_ns;
@@ -62,8 +64,7 @@ struct walker {
     pthread_cond_t has_room;
     struct task *queue, **tail; /* owned */
     size_t in_flight, window, pushed, answers, visited, leaves, bytes;
-    size_t flight_bytes, flight_bytes_max;
-    int64_t fastest_ns;
+    size_t flight_bytes, flight_bytes_max, fastest_ms;
     bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
     coord_error error;
 };
@@ -130,15 +131,14 @@ static void visit(struct walker *k, struct walk_node node)
     k->w->visit(k->w->context, &node);
     k->visited++;
     k->leaves += node.stat->children_count == 0;
-    if (!k->sources[node.source].subtree || node.stat->children_count == 0)
+    if (!k->sources[node.source].subtree || node.stat->children_count == 0 ||
+        (k->w->enters != NULL && !k->w->enters(k->w->context, &node)))
         return;
-    enum walk_entry entry = k->w->enter != NULL ? k->w->enter(k->w->context, &node) : WALK_WHOLE;
-    if (entry == WALK_SKIP)
-        return;
-    bool lists = k->w->skips_values || entry == WALK_LISTED;
+    bool lists = k->w->skips_values || k->w->wants != NULL;
     struct task *t = push(k, lists ? TASK_PAGE : TASK_CHILDREN, node.source, node.path, NULL);
     t->tally = (struct tally){.before = *node.stat};
-    t->is_short = k->w->skips_values && node.stat->children_count <= SHORT_CHILDREN;
+    t->is_short = lists && node.stat->children_count <= SHORT_CHILDREN;
+    t->may_gather = lists && !k->w->skips_values;
 }
 
 /* `after` is NULL at the end of the listing. The next page does not wait for the children of this
@@ -165,8 +165,29 @@ static void take_children(struct walker *k, const struct task *t, const coord_ch
     follow_listing(k, t, all->count, NULL);
 }
 
+/* Asks for all children in one request, if they are all wanted and are small together. */
+static bool gather(struct walker *k, const struct task *t, const coord_listing *page)
+{
+    size_t bytes = 0;
+    bool is_fit = t->may_gather && !page->more && page->count > 1;
+    for (size_t i = 0; is_fit && i < page->count; i++) {
+        char *path = tree_path(t->path, page->entries[i].name);
+        bytes += page->entries[i].stat.content_bytes;
+        is_fit = bytes <= FLIGHT_BYTES_FIRST && k->w->wants(k->w->context, path);
+        free(path);
+    }
+    if (!is_fit)
+        return false;
+    struct task *all = push(k, TASK_CHILDREN, t->source, t->path, NULL);
+    all->tally = t->tally;
+    all->content_bytes = bytes + t->tally.before.content_bytes;
+    return true;
+}
+
 static void take_page(struct walker *k, const struct task *t, const coord_listing *page)
 {
+    if (gather(k, t, page))
+        return;
     for (size_t i = 0; i < page->count && t->tally.recounts == 0; i++) {
         char *path = tree_path(t->path, page->entries[i].name);
         const coord_stat *stat = &page->entries[i].stat;
@@ -281,15 +302,17 @@ static void enter_flight(struct walker *k, struct task *t, bool has_session)
 
 static void leave_flight(struct walker *k, const struct task *t, coord_error error)
 {
-    int64_t took_ns = lease_clock_ns() - t->started_ns;
+    size_t took_ms = (size_t)((lease_clock_ns() - t->started_ns) / NS_PER_MS);
     k->in_flight -= t->cost;
     k->flight_bytes -= t->expected_bytes;
     if (error != COORD_OK)
         return;
-    k->fastest_ns = ns_min(k->fastest_ns, took_ns);
-    if (took_ns <= k->fastest_ns + ms_to_ns(QUICK_MS) &&
-        k->flight_bytes_max < 2 * t->flight_bytes_at_start)
-        k->flight_bytes_max = 2 * t->flight_bytes_at_start;
+    k->fastest_ms = took_ms < k->fastest_ms ? took_ms : k->fastest_ms;
+    size_t trips_ms = 2 * k->fastest_ms, wanted_ms = QUEUE_MS + trips_ms;
+    size_t delay_ms = (took_ms > trips_ms ? took_ms - trips_ms : 0) + wanted_ms / GROWTH_MAX;
+    size_t bytes = t->flight_bytes_at_start * wanted_ms / delay_ms;
+    if (k->flight_bytes_max < bytes)
+        k->flight_bytes_max = bytes;
 }
 
 static void on_answer(void *context, const coord_result *result)
@@ -354,7 +377,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                        .tail = &k.queue,
                        .window = WINDOW,
                        .flight_bytes_max = FLIGHT_BYTES_FIRST,
-                       .fastest_ns = INT64_MAX};
+                       .fastest_ms = SIZE_MAX};
     coord_session *given = w->session;
     bool is_long = false;
     w->oldest_revision = UINT64_MAX;

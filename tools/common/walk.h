@@ -21,13 +21,6 @@ struct walk_node {
     const coord_stat *stat;
 };
 
-/* How the children of a parent are read. */
-enum walk_entry {
-    WALK_SKIP,
-    WALK_WHOLE,  /* in one answer, if they fit */
-    WALK_LISTED, /* they are listed, and then each is read alone */
-};
-
 struct walk_progress {
     void (*update)(void *context, size_t done, size_t total); /* may be NULL */
     void *context;
@@ -48,9 +41,9 @@ struct walk {
         leaves_max; /* once so many childless nodes are visited, no request begins; 0: no limit */
     /* Runs on a library thread, one call at a time. */
     void (*visit)(void *context, const struct walk_node *node);
-    /* Optional, and called after the visit of a parent. The default is WALK_WHOLE. */
-    enum walk_entry (*enter)(void *context, const struct walk_node *node);
-    /* Optional. Whether a listed child is read and visited. */
+    /* Optional. After the visit of a parent, whether its descendants are read. */
+    bool (*enters)(void *context, const struct walk_node *node);
+    /* Optional. Each parent is then listed first, and this says whether a child is read. */
     bool (*wants)(void *context, const char *path);
     void *context;
     struct walk_progress progress;

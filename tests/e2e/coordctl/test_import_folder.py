@@ -162,7 +162,7 @@ class Changes(Case):
         own.ok("diff", self.top, new)
 
     def test_two_mib_are_one_transaction(self):
-        for count, transactions in (8, 1), (9, 2):
+        for count, transactions in (8, 1), (9, 9):
             folder = self.folder({str(i): bytes([count]) * (256 << 10) for i in range(count)})
             self.assertEqual(own.json("import", *SYNC, folder, self.top)["transactions"], transactions)
 

@@ -77,6 +77,15 @@ class RoundTrips(unittest.TestCase):
         self.assertEqual({path.name for path in pathlib.Path(self.cell.top, "folder").glob("[0-9]*/*")}, {"b"})
 
 
+class LongRoundTrips(unittest.TestCase):
+    def test_large_values_share_them(self):
+        own = self.enterContext(DistantCell(0))
+        nodes = ({"path": f"/large/{number}", "content": "x" * 200_000} for number in range(60))
+        own.ok("import", input="".join(json.dumps(node) + "\n" for node in nodes))
+        own.distance.one_way_s = 0.3
+        self.assertLessEqual(own.distance.count(lambda: own.ok("export", "/large", seconds=cell.deadline(120))), 40)
+
+
 class Memory(unittest.TestCase):
     def peak_bytes(self, own, *words):
         """The command's peak until its last pipeful of output."""

@@ -72,8 +72,8 @@ class Bytes(unittest.TestCase):
         return self.cell.carried_to_clients() - before
 
     def test_an_import_reads_no_value_of_another_node(self):
-        for top, count in ("/few", 10), ("/many", 60):
-            self.fill({f"{top}/large{number}": "x" * 100_000 for number in range(count)})
+        for top, count, size in ("/few", 10, 100_000), ("/many", 60, 100_000), ("/as-many", 300, 2000):
+            self.fill({f"{top}/large{number}": "x" * size for number in range(count)})
             given = lines({f"{top}/small{number}": "v" for number in range(300)})
             self.assertLess(self.received("import", input=given), 100_000)
             self.assertEqual(self.cell.json("import", input=given)["unchanged"], 301)

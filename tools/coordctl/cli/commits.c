@@ -10,7 +10,7 @@ enum {
     GROWTH = 3,                 /* of the bytes after a quick round; a slow one halves them */
     QUICK_MS = 500,             /* so the next round takes at most 1.5 s */
     QUICK_OF_DEADLINE = 6,      /* and at most half a deadline */
-    DEADLINE_BYTES = 256 << 10, /* a round gets one deadline for so many bytes */
+    DEADLINE_BYTES = 512 << 10, /* so many bytes of one transaction get a further deadline */
 };
 
 struct answer {
@@ -26,13 +26,8 @@ bool commits_have_room(const struct commits *c, size_t bytes)
 void commits_add(struct commits *c, coord_txn *txn, size_t parts_count, size_t bytes)
 {
     CHECK(commits_have_room(c, bytes));
-    c->round[c->count++] = (struct commit){txn, parts_count};
+    c->round[c->count++] = (struct commit){txn, parts_count, bytes};
     c->bytes += bytes;
-}
-
-static int64_t round_deadline_ms(const struct commits *c)
-{
-    return c->deadline_ms * (int64_t)(1 + c->bytes / DEADLINE_BYTES);
 }
 
 static void on_answer(void *context, const coord_result *result)
@@ -49,7 +44,7 @@ static void commit_together(const struct commits *c, struct answer *answers)
     for (size_t i = 0; i < c->count; i++) {
         answers[i].arrived = &arrived;
         coord_error error =
-            coord_txn_commit_async(c->round[i].txn, round_deadline_ms(c), on_answer, &answers[i]);
+            coord_txn_commit_async(c->round[i].txn, c->deadline_ms, on_answer, &answers[i]);
         if (error != COORD_OK)
             on_answer(&answers[i], &(coord_result){.error = error});
     }
@@ -62,7 +57,8 @@ static void commit_together(const struct commits *c, struct answer *answers)
 static coord_error commit_alone(struct commits *c, size_t index)
 {
     coord_txn_result *result = NULL;
-    coord_error error = coord_txn_commit(c->round[index].txn, round_deadline_ms(c), &result);
+    int64_t deadline_ms = c->deadline_ms * (int64_t)(1 + c->round[index].bytes / DEADLINE_BYTES);
+    coord_error error = coord_txn_commit(c->round[index].txn, deadline_ms, &result);
     c->failure.part = result != NULL ? result->failed : 0;
     c->failure.detail = error != COORD_OK ? coord_error_detail() : "";
     coord_txn_result_free(result);

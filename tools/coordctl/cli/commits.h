@@ -13,7 +13,7 @@ enum { COMMITS_MAX = 16, COMMITS_BYTES_MAX = 2 << 20 }; /* of a round with sever
 
 /* Set deadline_ms, and zero the rest. */
 struct commits {
-    int64_t deadline_ms; /* of a round, for each 256 KiB that it has begun */
+    int64_t deadline_ms; /* of each transaction; a large one gets several */
     size_t done_count, done_parts_count;
     struct {
         size_t index;       /* in its round */
@@ -23,7 +23,7 @@ struct commits {
 
     struct commit {
         coord_txn *txn; /* owned */
-        size_t parts_count;
+        size_t parts_count, bytes;
     } round[COMMITS_MAX];
     size_t count, bytes, bytes_max;
 };

@@ -29,9 +29,9 @@ static const struct option_row option_exact = {
     .name = "bytes", .kind = OPTION_SWITCH, .help = "keep the line break of a file of one line"};
 
 enum {
-    WHOLE_BYTES_MAX = 2 << 20, /* the content of a transaction (N13); more takes several */
-    BATCH_BYTES_MAX = 3 << 19, /* of each of those; with its paths, it fits a Byzantine cell too */
-    CONFLICTS_SHOWN_MAX = 10,  /* the others are counted */
+    WHOLE_BYTES_MAX = 2 << 20,   /* the content of a transaction (N13); more takes several */
+    BATCH_BYTES_MAX = 128 << 10, /* of each of those, so that a slow link keeps up */
+    CONFLICTS_SHOWN_MAX = 10,    /* the others are counted */
 };
 
 /* The nodes whose changes form one transaction. */
@@ -162,7 +162,7 @@ static coord_error add_change(coord_txn *txn, const struct plan *p, size_t index
     return error;
 }
 
-/* Returns the longest batch from `first` on. */
+/* Returns the longest batch from `first` on. Only a batch of one change may exceed bytes_max. */
 static struct batch batch_at(const struct plan *p, size_t first, size_t bytes_max)
 {
     struct batch b = {.first = first, .end = first};
@@ -170,7 +170,7 @@ static struct batch batch_at(const struct plan *p, size_t first, size_t bytes_ma
         if (p->actions[b.end] > PLAN_DELETE)
             continue;
         size_t length = p->nodes.items[b.end].length;
-        if (b.count == COORD_TXN_PARTS_MAX || b.content_bytes + length > bytes_max)
+        if (b.count == COORD_TXN_PARTS_MAX || (b.count > 0 && b.content_bytes + length > bytes_max))
             break;
         b.count++;
         b.deletes_count += p->actions[b.end] == PLAN_DELETE;
@@ -228,7 +228,7 @@ static int write_round(struct import *m, size_t batch_bytes_max)
     coord_error error = commits_run(c);
     if (error == COORD_OK)
         return EXIT_DONE;
-    if (error == COORD_ERR_TOO_LARGE && round[0].content_bytes > BATCH_BYTES_MAX) {
+    if (error == COORD_ERR_TOO_LARGE && batch_bytes_max > BATCH_BYTES_MAX) {
         m->next = 0; /* a Byzantine cell takes less */
         return EXIT_DONE;
     }

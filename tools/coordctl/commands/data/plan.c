@@ -1,12 +1,11 @@
 /* plan.c - see plan.h.
  *
- * A large source is compared with listings, which take a request for each parent instead of one for
- * each node. Without --delete, the targets are read one by one if a listing would be mostly of
+ * A large source is compared with listings, which take two requests for each parent instead of one
+ * for each node. Without --delete, the targets are read one by one if a listing would be mostly of
  * other nodes, or if it hides a child, which may be a target. */
 #include "tools/coordctl/commands/data/plan.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -74,34 +73,15 @@ static void visit(void *context, const struct walk_node *found)
         note_extra(k, found);
 }
 
-/* One answer with all children takes the fewest requests. But on a slow link it would miss the
- * deadline if it were large, and nodes that the source lacks may have any size. */
-static bool is_worth_one_answer(const struct nodes *n, size_t parent, uint64_t children_count)
-{
-    enum { ANSWER_BYTES = 256 << 10, CHILD_BYTES = 100 };
-    const char *top = n->items[parent].path;
-    size_t count = 0, bytes = 0, name_offset = strlen(top) + 1;
-    for (size_t i = parent + 1; i < n->count && nodes_within(n->items[i].path, top); i++) {
-        if (strchr(n->items[i].path + name_offset, '/') != NULL)
-            continue;
-        count++;
-        bytes += CHILD_BYTES + n->items[i].length;
-    }
-    return count == children_count && bytes <= ANSWER_BYTES;
-}
-
-static enum walk_entry enter(void *context, const struct walk_node *found)
+static bool has_targets_below(void *context, const struct walk_node *found)
 {
     struct planner *k = context;
     const struct nodes *n = &k->p->nodes;
     const struct item *item = nodes_find(n, found->path);
-    size_t index = item != NULL ? (size_t)(item - n->items) : 0;
-    if (item == NULL || !nodes_is_parent(n, index))
-        return k->p->deletes ? WALK_LISTED : WALK_SKIP;
-    k->lacks_targets |= !k->p->deletes && found->stat->children_count / 2 > n->count;
-    if (k->lacks_targets)
-        return WALK_SKIP;
-    return is_worth_one_answer(n, index, found->stat->children_count) ? WALK_WHOLE : WALK_LISTED;
+    if (item == NULL || !nodes_is_parent(n, (size_t)(item - n->items)))
+        return false;
+    k->lacks_targets |= found->stat->children_count / 2 > n->count;
+    return !k->lacks_targets;
 }
 
 static bool wants(void *context, const char *path)
@@ -117,7 +97,7 @@ static int read_listings(struct planner *k)
     char *top = walk_address(k->p->nodes.items[0].path);
     const struct walk w = {.bytes_max = SIZE_MAX,
                            .visit = visit,
-                           .enter = enter,
+                           .enters = k->p->deletes ? NULL : has_targets_below,
                            .wants = wants,
                            .context = k,
                            .unreadable = &unreadable};
