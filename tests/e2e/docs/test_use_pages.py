@@ -306,6 +306,7 @@ class Render(Page):
         self.assertEqual((count("mistake"), count("blue")), (1, 2))
         self.put({"/app/config": "green"})
         cell.until(lambda: count("green") == 3, 60, "all machines run the next version")
+        cell.until(lambda: not self.cell.json("locks")["locks"], 30, "the last reload has ended")
 
     def test_machines_reload_one_at_a_time(self):
         """Each machine is a folder. Its restart lasts until the test lets it end."""
