@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/base/avl.h"
+#include "libcoord/base/list.h"
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
 #include "tools/common/memory.h"
@@ -28,9 +30,9 @@ enum { WINDOW = WALK_REQUESTS_MAX * LONG_COST };
 _Static_assert((int)WINDOW <= (int)COORD_ASYNC_MAX, "a session refuses more");
 
 /* On a slow link, the last request and the session's renewals wait behind all answers in flight. So
- * the expected bytes of those are limited too. A large answer may need two round trips, and its
- * further delay shows how fast the link has carried what was in flight. The limit rises to what the
- * link carries in QUEUE_MS and those round trips. */
+ * the expected bytes of those are limited too. An answer's delay beyond the fastest one shows how
+ * fast the link has carried what was in flight. The limit rises to what it carries in QUEUE_MS and
+ * two round trips. */
 enum { FLIGHT_BYTES_FIRST = 256 << 10, QUEUE_MS = 1000, GROWTH_MAX = 8 };
 enum { STAT_BYTES = 80, PAGE_CHILDREN = 1000 }; /* what a server sends, about and at most */
 
@@ -50,7 +52,11 @@ struct task {
     bool may_gather;      /* a TASK_CHILDREN may follow this page */
     size_t content_bytes; /* as listed */
     size_t cost, expected_bytes, flight_bytes_at_start, answers_at_start;
+    struct list place; /* in walker.flight */
     int64_t started_ns;
+    /* When the oldest request began that flight_bytes_at_start counts. Answers arrive in batches,
+     * so it may count some that the link has carried already. */
+    int64_t flight_since_ns;
     struct tally tally;
     char *who; /* owned; in TASK_PARENT our own name, about which we may always ask */
 };
@@ -64,6 +70,7 @@ struct walker {
     pthread_cond_t has_room;
     struct task *queue, **tail; /* owned */
     size_t in_flight, window, pushed, answers, visited, leaves, bytes;
+    struct list flight; /* of the started tasks, oldest first */
     size_t flight_bytes, flight_bytes_max, fastest_ms;
     bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
     coord_error error;
@@ -277,9 +284,9 @@ static void take(struct walker *k, const struct task *t, const coord_result *r)
 /* It lacks the contents that no listing has shown. */
 static size_t expected_bytes(const struct task *t)
 {
-    size_t count = 1;
-    if (t->kind == TASK_PAGE || t->kind == TASK_CHILDREN)
-        count = t->tally.before.children_count;
+    bool lists = t->kind == TASK_PAGE || t->kind == TASK_CHILDREN;
+    size_t all = t->tally.before.children_count;
+    size_t count = lists && all > t->tally.listed ? all - t->tally.listed : 1;
     return t->content_bytes +
            (count < PAGE_CHILDREN ? count : PAGE_CHILDREN) * (STAT_BYTES + strlen(t->path));
 }
@@ -298,18 +305,23 @@ static void enter_flight(struct walker *k, struct task *t, bool has_session)
     t->flight_bytes_at_start = k->flight_bytes;
     t->answers_at_start = k->answers;
     t->started_ns = lease_clock_ns();
+    list_append(&k->flight, &t->place);
+    t->flight_since_ns = container_of(list_first(&k->flight), struct task, place)->started_ns;
 }
 
-static void leave_flight(struct walker *k, const struct task *t, coord_error error)
+static void leave_flight(struct walker *k, struct task *t, coord_error error)
 {
-    size_t took_ms = (size_t)((lease_clock_ns() - t->started_ns) / NS_PER_MS);
+    int64_t now_ns = lease_clock_ns();
+    size_t took_ms = (size_t)((now_ns - t->started_ns) / NS_PER_MS);
+    size_t flight_ms = (size_t)((now_ns - t->flight_since_ns) / NS_PER_MS);
+    list_remove(&t->place);
     k->in_flight -= t->cost;
     k->flight_bytes -= t->expected_bytes;
     if (error != COORD_OK)
         return;
     k->fastest_ms = took_ms < k->fastest_ms ? took_ms : k->fastest_ms;
-    size_t trips_ms = 2 * k->fastest_ms, wanted_ms = QUEUE_MS + trips_ms;
-    size_t delay_ms = (took_ms > trips_ms ? took_ms - trips_ms : 0) + wanted_ms / GROWTH_MAX;
+    size_t wanted_ms = QUEUE_MS + 2 * k->fastest_ms;
+    size_t delay_ms = flight_ms - k->fastest_ms + wanted_ms / GROWTH_MAX;
     size_t bytes = t->flight_bytes_at_start * wanted_ms / delay_ms;
     if (k->flight_bytes_max < bytes)
         k->flight_bytes_max = bytes;
@@ -387,6 +399,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
         k.has_lists[i] = false;
         push(&k, TASK_NODE, i, paths_inside(sources[i].path), NULL)->is_short = w->skips_values;
     }
+    list_init(&k.flight);
     pthread_mutex_init(&k.mutex, NULL);
     pthread_cond_init(&k.has_room, NULL);
     pthread_mutex_lock(&k.mutex);
