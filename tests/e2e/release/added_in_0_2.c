@@ -159,7 +159,6 @@ int main(int argc, char **argv)
         return 2;
     setvbuf(stdout, NULL, _IOLBF, 0);
     must("client", coord_client_open(argv[1], NULL, &client));
-    options.lets_go_late = true;
     must("session", coord_session_open(client, &options, &s));
     children_and_history(s);
     lists(s);

@@ -158,16 +158,13 @@ class Pods(unittest.TestCase):
         self.ctl(*user, "put", "/shop/stock", "9")
         self.assertIsNone(holder.process.poll(), holder.complained())
 
-    def test_an_open_cell_keeps_its_lock_through_the_upgrade_with_tls_off(self):
-        self.install_the_old_chart([])
-        program, _, *options = self.words(cell.BIN, 1)
-        refused = cell.run([program, "check", *options])
-        self.assertEqual(refused.returncode, 2)
-        self.assertIn("tls = off", refused.stderr)
+    def test_an_open_cell_keeps_its_lock_through_the_upgrade(self):
+        self.install_the_old_chart([], "tls.mode=off")
         self.upgrade_under_a_lock([], [], "tls.mode=off")
 
-    def test_a_secured_cell_without_a_list_keeps_its_lock_and_its_rights_with_the_same_values(self):
+    def test_a_secured_cell_keeps_its_lock_and_its_rights_with_the_same_values(self):
         self.install_the_old_chart(self.operator, "tls.secret=coord-tls")
+        self.ctl(*self.operator, "acl", "set", "/shop", "shop=write")
         self.upgrade_under_a_lock(self.operator, self.shop, "tls.secret=coord-tls")
 
     def test_a_new_cell_admits_a_client_only_where_the_servers_certificate_lets_it_in(self):

@@ -33,13 +33,12 @@ class Client:
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coord-clients-")))
         for folder in "tests/e2e/support", "tests/e2e/clients", "docs/examples":
             shutil.copytree(f"{self.OLD.tree}/{folder}", self.top / folder)
-        harness = self.top / "tests/e2e/support/cell.py"
-        harness.write_text(harness.read_text().replace('"init", "--dir"', '"init", "--no-wait", "--dir"'))
         for folder in "libcoord", "tools", "build":
             (self.top / folder).symlink_to(clients.ROOT / folder)
         self.old, self.new = (pathlib.Path(tree, "libcoord", self.LANGUAGE) for tree in (self.OLD.tree, cell.ROOT))
         self.examples = self.top / "docs/examples" / self.LANGUAGE
 
+    @cell.full_only  # in the long tier, the declarations are compared and the examples compiled
     def test_its_driver_passes_its_scenarios(self):
         said = clients.succeed(sys.executable, self.top / f"tests/e2e/clients/test_{self.LANGUAGE}_client.py",
                                *(f"{self.SUITE}.{name}" for name in SCENARIOS), COORD_BIN=cell.BIN)

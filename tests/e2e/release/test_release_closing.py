@@ -51,42 +51,55 @@ class Closing(unittest.TestCase):
 
     def test_an_open_cell(self):
         members, settings = ",".join(f"{s.id}={s.address}" for s in self.cell.servers), self.top / "coordd.conf"
-        settings.write_text("lease_ms = 2000\n")
+        settings.write_text("lease_ms = 2000\ntls = off\n")
         for server in self.cell.servers:
-            words = "--dir", server.directory, "--id", str(server.id), "--cell", cell.CELL_ID, "--members", members
+            words = (
+                "--dir",
+                server.directory,
+                "--id",
+                str(server.id),
+                "--cell",
+                cell.CELL_ID,
+                "--members",
+                members,
+                "--no-wait",
+            )
             cell.run([OLD.coordd, "init", *words], check=True)
             self.options[server.id] = "--config", str(settings)
             self.start(server, OLD.coordd)
         self.cell.wait_ready()
-        for server in self.cell.servers:
-            done = self.check(server)
-            self.assertEqual((done.returncode, "`tls = off`" in done.stderr), (2, True))
-        settings.write_text(settings.read_text() + "tls = off\n")
-        cell.run([OLD.coordd, "check", settings], check=True)  # so the way back stays open
         self.upgrade()
         self.assertEqual(self.findings(), [("tls", True)])
 
-    def test_the_check_names_the_step_for_an_only_server_that_was_once_copied(self):
+    def test_the_check_names_the_step_for_an_only_server_on_a_copy(self):
         own = self.enterContext(contextlib.closing(cell.Cell(1)))
         server = own.servers[0]
         self.options[server.id] = ()
-        words = "--dir", server.directory, "--id", "1", "--cell", cell.CELL_ID, "--members", f"1={server.address}"
+        words = (
+            "--dir",
+            server.directory,
+            "--id",
+            "1",
+            "--cell",
+            cell.CELL_ID,
+            "--members",
+            f"1={server.address}",
+            "--no-wait",
+        )
         cell.run([OLD.coordd, "init", *words], check=True)
         self.start(server, OLD.coordd)
-        own.wait_ready()
+        own.ok("put", "/before-the-copy", "kept")
         self.assertEqual((self.check(server).returncode, server.stop()), (0, 0))
         if pathlib.Path(server.directory, "positions").read_bytes()[:8] == bytes(8):
             self.skipTest("this file system keeps no birth times")
         server.directory = shutil.copytree(server.directory, server.directory + ".copy")
-        self.start(server, OLD.coordd)
-        own.ok("put", "/since-the-copy", "kept")
 
         done = self.check(server)
         self.assertEqual((done.returncode, "delete the copy's `positions`" in done.stderr), (2, True), done.stderr)
         pathlib.Path(server.directory, "positions").unlink()
-        self.assertEqual((self.check(server).returncode, server.stop()), (0, 0))
+        self.assertEqual(self.check(server).returncode, 0)
         self.start(server, cell.COORDD)
-        self.assertEqual(own.ok("get", "/since-the-copy").strip(), "kept")
+        self.assertEqual(own.ok("get", "/before-the-copy").strip(), "kept")
 
     def test_the_check_accepts_the_copy_of_a_server_that_is_no_longer_alone(self):
         own = self.enterContext(cell.Cell(1))
@@ -98,7 +111,7 @@ class Closing(unittest.TestCase):
         done = self.check(server)
         self.assertEqual(done.returncode, 0, done.stderr)
 
-    def set_up(self):
+    def set_up(self, *first_options):
         """Returns the options of an operator and of the user alice."""
         prod = self.top / "prod"
         cell.run([OLD.coordctl, "setup", prod, *self.cell.endpoints.split(",")], check=True)
@@ -109,7 +122,7 @@ class Closing(unittest.TestCase):
                 *("--config", str(folder / "coordd.conf"), "--tls-dir", str(folder), "--lease-ms", "2000"),
                 *("--backup-dir", server.directory + ".backups", "--metrics-listen", f"127.0.0.1:{7480 + server.id}"),
             )
-            self.start(server, OLD.coordd)
+            server.start(*self.options[server.id], *first_options, program=OLD.coordd)
         operator = "--tls-dir", str(prod / "member-1")
         self.cell.ok(*operator, "found", "--no-wait", "--deadline", "30s")
         return operator, ("--tls-dir", str(prod / "alice"))
@@ -121,7 +134,7 @@ class Closing(unittest.TestCase):
         self.assertEqual(self.findings(*operator), [])
 
     def test_a_cell_from_setup_without_a_list(self):
-        operator, alice = self.set_up()
+        operator, alice = self.set_up("--tls", "allow")  # so the founding sets no list
         self.upgrade(*alice)
         self.assertEqual(self.findings(*operator), [("acl", False)])
 

@@ -106,11 +106,31 @@ def elect_settings(tree):
 
 
 def state_texts(tree):
-    """The state machine stores its answers with their texts, and members compare hashes of them."""
-    for path in tree.glob("coordd/state/**/*.[ch]"):
+    """The state machine stores its answers with their texts, which members hash below level 8."""
+    for path in *tree.glob("coordd/state/**/*.[ch]"), *tree.glob("libcoord/base/principal.[ch]"):
         if "invariants" not in path.name:
             code = re.sub(r"(?s)/\*.*?\*/|#include \S+", "", path.read_text())
             yield from re.findall(r'"(?:\\.|[^"\\\n])*"', re.sub(r'"\s*\n\s*"', "", code))
+
+
+# The parts of error messages on which programs of 0.13.0 branch, by the file that sends them.
+MATCHED_TEXTS = {
+    "coordd/net/admission.c": ['"too many connections: the', '"too many connections: member', '"your certificate %s'],
+    "coordd/net/admission.h": ["wants TLS"],
+    "coordd/net/tls_admitted.c": ["cannot use its admitted.txt", "admitted.txt has no line"],
+    "coordd/rpc/cells.c": ['"wrong cell', '"unknown cell: this server has %s"', "is down on this server: "],
+    "coordd/rpc/greeting.c": ['"wrong cell: this server'],
+    "coordd/seats/seating.c": ['"this server is empty', '"all seats are empty, none', '"all seats are empty, and'],
+    "coordd/service/link.c": ["read: has no kind", "write: has no kind", "unknown field"],
+    "coordd/service/requests.c": ["read: has no kind", "write: has no kind"],
+    "coordd/service/step_down.c": ['"to: member', '"to: no member'],
+    "coordd/state/command.c": ['"session: is being ended'],
+    "coordd/state/commands/lock.c": ["a permit of its semaphore"],
+    "coordd/state/commands/node.c": ['"path: no such parent"'],
+    "coordd/state/read.c": ["children; list them in pages", "MiB; list them in pages"],
+    "coordd/state/semaphore.c": ['"permits: an older client holds the queue"'],
+    "libcoord/base/epoch.h": ['"the cell was restored or recovered, and waits"', '"outdated server:"'],
+}
 
 
 def presets(tree):
@@ -130,7 +150,8 @@ class Declarations(unittest.TestCase):
 
     def test_python_names_parameters_and_defaults(self):
         release.LAST.build()
-        self.assert_kept(python_names(release.LAST.bin + "/../python"), python_names(package.SITE))
+        before = python_names(release.LAST.bin + "/../python")
+        self.assert_kept([line for line in before if "lets_go_late" not in line], python_names(package.SITE))  # it has an upgrade step
 
     def test_exit_codes_of_the_tools(self):
         self.compare(exit_codes)
@@ -143,6 +164,14 @@ class Declarations(unittest.TestCase):
 
     def test_error_texts_of_the_state_machine(self):
         self.compare(state_texts)
+
+    def test_the_texts_that_its_clients_match(self):
+        rewording = pathlib.Path(cell.ROOT, "coordd/state/wording.c").read_text()
+        for path, texts in MATCHED_TEXTS.items():
+            code = re.sub(r"(?s)/\*.*?\*/", "", pathlib.Path(cell.ROOT, path).read_text())
+            for text in texts:
+                self.assertIn(text, code, path)
+                self.assertNotIn(text, rewording)
 
     def test_chart_values(self):
         self.compare(chart_values)

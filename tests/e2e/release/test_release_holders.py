@@ -20,7 +20,7 @@ class Rise(unittest.TestCase):
 
     def test_leaders_and_permits_from_before_the_upgrade(self):
         OLD.build()
-        own = self.cell = self.enterContext(cell.Cell(3, program=OLD.coordd))
+        own = self.cell = self.enterContext(cell.Cell(3, program=OLD.coordd, options=("--level-after", "never")))
         own.ok("put", "/setting", "blue")
         early, late, plain = (
             self.old_client(*words, "--", "sh", "-c", "echo held; exec sleep 600")
@@ -43,7 +43,6 @@ class Rise(unittest.TestCase):
         self.assertEqual(self.value_after_death(late, "/late"), "")
         self.assertEqual(self.value_after_death(plain, "/setting"), "blue")
         self.assertEqual(own.ctl("lock", "--try", "/pool", "--", "true").returncode, 75)
-        own.ok("unlock", self.old_client("lock", "--try", "--keep", "1h", "/pool").line())
         own.ok("unlock", permit)
         own.ok("lock", "--try", "/pool", "--", "true")
         own.wait_agree()

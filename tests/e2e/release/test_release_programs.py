@@ -197,7 +197,7 @@ class Interfaces(unittest.TestCase):
     """What the release's sources declare, and what its programs show without a cell."""
 
     OLD = release.LAST
-    COUNTS = {"functions": 219, "commands": 74, "options": 61, "exit codes": 20}  # they prove that the patterns miss nothing
+    COUNTS = {"functions": 219, "commands": 75, "options": 62, "exit codes": 20}  # they prove that the patterns miss nothing
 
     @classmethod
     def setUpClass(cls):
@@ -237,6 +237,7 @@ class Interfaces(unittest.TestCase):
                   re.findall(r"^#define (COORD_(?!VERSION)\w+) +(?:\d|U?INT)", self.header, re.M)]
         text = "\n".join([
             "#include <coord/coord.h>", "#include <stdio.h>",
+            "#define lets_go_late reserved" if include == NEW_INCLUDE else "",  # the changelog has the step
             "static void say(const char *what, size_t size, size_t offset)",
             '{ printf("%s %zu %zu\\n", what, size, offset); }',
             "int main(void) {", *lines, "}"])

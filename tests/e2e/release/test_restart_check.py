@@ -120,6 +120,15 @@ class Installers(unittest.TestCase):
             done = self.sh(self.configure(package) if package else self.install_archive())
             self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_a_chroot_in_which_systemctl_does_not_answer_needs_no_settings(self):
+        for text, code in ("Running in chroot, ignoring command", 0), ("Failed to connect to bus", 1):
+            (self.home / "systemctl").write_text(
+                f'#!/bin/sh\n[ "$1" = show ] || exit 0\necho {text} >&2; exit {code}\n'
+            )
+            for package in SETTINGS:
+                done = self.sh(self.configure(package))
+                self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_an_archive_without_the_check_is_installed(self):
         """Such as that of 0.12.0, whose programs cannot make it."""
         self.run_unit("coordd")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Plays services.md on two machines with systemd, and disturbs the services that it starts. It also runs the gateway's unit.
+"""Plays services.md on two machines with systemd, and disturbs the services that it starts. It also runs the gateway's unit,
+and Debian's units for Redis and HAProxy as discovery.md changes them.
 
 A third machine runs the cell. COORD_SYSTEMD_ROOT names a root that an earlier run has left there."""
 
@@ -9,6 +10,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import tempfile
 import threading
 import time
@@ -47,7 +49,7 @@ class Services(manual.Page):
         cls.root = pathlib.Path(os.environ.get("COORD_SYSTEMD_ROOT", top + "/root"))
         if not cls.root.exists():
             containers.bootstrap(cls.root)
-        containers.install_build(cls.root, ["postgresql", "procps", "curl", "libmicrohttpd12"])
+        containers.install_build(cls.root, ["postgresql", "procps", "curl", "libmicrohttpd12", "redis-server", "haproxy"])
         (cls.root / "etc/hosts").write_text("127.0.0.1 localhost\n10.0.0.3 a b c\n")
 
     def setUp(self):
@@ -132,6 +134,40 @@ class Services(manual.Page):
         cell.until(lambda: int(self.show(leader, "NRestarts")) > 10, 30, "it keeps trying")
         leader.run(f"systemctl stop {self.unit}; : >hasty; systemctl start {self.unit}")
         self.stop_cleanly(leader)
+
+    def test_registered_services(self):
+        guide = pathlib.Path(cell.ROOT, "docs/use/discovery.md").read_text("utf-8").split("## Under systemd")[1].split("\n## ")[0]
+        settings = "\n".join(re.findall(r"`(\w+=[\w/]+)`", guide))
+        machine = self.machines[0]
+        machine.run("printf 'frontend f\\n bind 127.0.0.1:8080\\n http-request return status 200\\n' >>/etc/haproxy/haproxy.cfg")
+        for self.unit, check in ("redis-server", "redis-cli ping"), ("haproxy", "curl -fsS 127.0.0.1:8080"):
+            with self.subTest(self.unit):
+                path = f"/services/{self.unit}/one"
+                command = re.search(r"(?m)^ExecStart=(.*)", machine.run(f"systemctl cat {self.unit}"))[1]
+                machine.run(f"systemctl stop {self.unit}")
+                (folder := machine.path(f"/etc/systemd/system/{self.unit}.service.d")).mkdir()
+                (folder / "register.conf").write_text(
+                    f"[Service]\n{settings}\nTimeoutStopSec=8\nExecStart=\n"
+                    f"ExecStart=/usr/bin/coordctl --endpoints a:7400 register {path} here --check '{check}' -- {command}\n")
+                self.addCleanup(lambda unit=self.unit: print(machine.attempt(f"journalctl -n 12 -u {unit}").stdout))
+
+                def start(verb):
+                    machine.run(f"systemctl daemon-reload; systemctl {verb} {self.unit}")
+                    cell.until(lambda: self.ctl(f"get -o raw {path}") == "here", 30, "it is registered")
+                    return machine.run(f"pgrep -x {self.unit}").split()
+                hung = start("start")
+                machine.run("kill -STOP " + " ".join(hung))
+                self.assertEqual(set(start("restart")) & set(hung), set())
+                machine.run(f"systemctl stop {self.unit}")
+                self.assertEqual((self.ctl(f"get -o raw {path}"), machine.attempt(f"pgrep -x {self.unit}").stdout), ("", ""))
+                self.assertNotEqual(self.show(machine, "Result"), "timeout")
+        self.unit = "deaf"
+        properties = " ".join(f"-p {setting}" for setting in [*settings.split(), "TimeoutStopSec=4"])
+        machine.run(f"""systemd-run -u deaf {properties} coordctl --endpoints a:7400 register /deaf here -- \\
+            sh -c 'trap "" TERM; touch /srv/deaf; exec sleep 1000'""")
+        cell.until(machine.path("/srv/deaf").exists, 30, "the backend runs")
+        machine.run("systemctl stop deaf")
+        self.assertEqual(machine.attempt("pgrep -x sleep").stdout, "")
 
     def connect(self, machine):
         def attempt():

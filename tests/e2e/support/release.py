@@ -24,7 +24,7 @@ ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirnam
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
                 "several": range(9481, 9484), "byzantine": range(9484, 9489), 5: range(9489, 9492),
                 "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501),
-                "gateway": range(9501, 9502)}
+                "gateway": range(9501, 9502), 7: range(9502, 9505)}
 COMMITS = dict(line.split() for line in pathlib.Path(ROOT, "tools/release/releases.txt").read_text("ascii").splitlines()
                if line and not line.startswith("#"))
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
@@ -156,7 +156,8 @@ V0_9 = Release("0.9", formats=(6,))
 V0_10 = Release("0.10", formats=(6,))
 V0_11 = Release("0.11", formats=(6,))
 V0_12 = Release("0.12", formats=(6,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12)
+V0_13 = Release("0.13", formats=(7,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12, V0_13)
 LAST = ALL[-1]
 
 
