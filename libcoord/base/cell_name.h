@@ -5,9 +5,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* A server's refusal of a name; the names of its cells follow. */
-#define CELL_UNKNOWN_TEXT "unknown cell: this server has "
-
 static inline bool cell_name_is_valid(const char *name, size_t length_max)
 {
     size_t plain =

@@ -14,7 +14,7 @@ static inline bool epoch_is_after(uint64_t epoch, uint64_t number)
     return epoch > 1 && number != 0 && number >> EPOCH_COUNTER_BITS < epoch;
 }
 
-/* Two refusals begin with these words. Clients report them in preference to other failures. */
+/* Two refusals begin with these words, which clients of 0.13.0 match. */
 #define EPOCH_WAITS    "the cell was restored or recovered, and waits"
 #define EPOCH_OUTDATED "outdated server:"
 /* Takes the server's epoch and the client's. */

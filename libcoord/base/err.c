@@ -36,6 +36,7 @@ static const struct err_words words[] = {
     [ERR_UNSUPPORTED] = {"UNSUPPORTED", "not supported by this cell"},
     [ERR_NOT_LEADER] = {"NOT_LEADER", "not the leader"},
     [ERR_NO_SPACE] = {"NO_SPACE", "the cell has no space"},
+    [ERR_FORGOTTEN] = {"FORGOTTEN", "not kept in the history"},
 };
 
 static const struct err_words *find_words(enum err e)

@@ -33,6 +33,7 @@ enum err {
     ERR_UNSUPPORTED = 23, /* this cell's feature level does not know it yet */
     ERR_NOT_LEADER = 24,  /* between server and library only */
     ERR_NO_SPACE = 25,    /* the cell's disks are full; not applied */
+    ERR_FORGOTTEN = 26,   /* the cell has not kept that part of its past */
 };
 
 /* A constant lower-case phrase, never NULL; unknown numbers give "unknown error". */

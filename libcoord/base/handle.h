@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-/* In the handle of a lock that is no election's, so that whoever reads who holds a lock can
- * tell. Without it nothing is said: old locks and raw gRPC clients lack it. */
+/* In the handle of a lock that is no election's. Clients of 0.13.0 read it, and later ones where
+ * the cell says no Candidacy. Raw gRPC clients may lack it. */
 #define HANDLE_ELECTS_NOBODY (UINT64_C(1) << 30)
 
 #endif

@@ -76,3 +76,12 @@ bool utf8_is_text(const void *data, size_t length)
     }
     return true;
 }
+
+size_t utf8_whole_length(const void *data, size_t length)
+{
+    enum { CHARACTER_BYTES_MAX = 4 };
+    for (size_t less = 0; less < CHARACTER_BYTES_MAX && less <= length; less++)
+        if (utf8_is_text(data, length - less))
+            return length - less;
+    return length;
+}

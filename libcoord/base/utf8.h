@@ -12,5 +12,8 @@
 size_t utf8_decode(const void *data, size_t length, uint32_t *ret_code);
 /* Whether the bytes are UTF-8 without a NUL. */
 bool utf8_is_text(const void *data, size_t length);
+/* For text that was cut at any byte: returns its length without an incomplete last character.
+ * Returns `length` if the bytes are no such text. */
+size_t utf8_whole_length(const void *data, size_t length);
 
 #endif
