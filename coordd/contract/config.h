@@ -14,6 +14,7 @@ struct backup_status {
     uint64_t every_ms; /* 0: no schedule */
     uint64_t time_ms;  /* Unix time of the newest backup; 0: none */
     char error[512];   /* why the last attempt failed or the current one hangs; otherwise "" */
+    bool is_dev;       /* a server of `coordd dev`, whose data needs no backups */
 };
 
 /* The limits on transport_status.warnings. Further warnings are left out. */
@@ -109,6 +110,7 @@ struct replica_config {
      * the two is set. */
     bool trusts_clocks, distrusts_clocks;
     bool audits_writes; /* the audit log also gets ordinary writes that succeed */
+    bool is_guest;      /* a further cell of its process, whose history starts smaller */
     /* These three are for service/root_list.c, and are unset in a Byzantine cell. `is_new` says
      * that this member has begun the cell by an init, a founding or a restore, and has required TLS
      * at each start since. */

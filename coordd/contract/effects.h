@@ -15,6 +15,7 @@
 
 #include "coordd/contract/event.h"
 #include "libcoord/base/bytes.h"
+#include "libcoord/base/reasons.h"
 
 enum effect_kind {
     EFFECT_PERSIST_PROMISE, /* .ballot: promised, and the highest ballot ever used */
@@ -24,7 +25,7 @@ enum effect_kind {
                                behind it even if the log ended before it; rises only */
     EFFECT_SEND_PEER,       /* .peer, .bytes */
     EFFECT_SEND_STREAM,     /* .stream, .bytes; .is_urgent: the stream must not wait for its turn */
-    EFFECT_CLOSE_STREAM,    /* .stream, .status, .text: end it once what was sent is out */
+    EFFECT_CLOSE_STREAM,    /* .stream, .status, .reason, .text: end it after what was sent */
     EFFECT_READ_LOG,        /* .token, .first_slot, .last_slot, .bytes_max */
     /* A checkpoint is one transaction from BEGIN to COMMIT, on a thread of its own;
        one at a time. Nothing of it is there before it is committed. */
@@ -80,6 +81,7 @@ struct effect {
     enum effect_kind kind;
     enum note_kind note;
     enum stream_status status;
+    enum reason reason;
     uint32_t peer;
     uint32_t lease_ms;
     uint64_t sequence; /* of persist effects: rises by one for each STEP that has any */

@@ -63,6 +63,7 @@ enum replica_stream_kind {
     REPLICA_STREAM_KEEPALIVE, /* KeepAliveRequest in, KeepAliveReply out */
     REPLICA_STREAM_EXECUTE,   /* one ExecuteRequest in, one Answer out, then it ends */
     REPLICA_STREAM_ZOOKEEPER, /* ZooKeeperRequest in, ZooKeeperReply out (zookeeper.proto) */
+    REPLICA_STREAM_STALE,     /* StaleRequest in, StaleReply out */
 };
 
 struct replica_event {

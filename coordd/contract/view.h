@@ -31,6 +31,7 @@ struct replica_view {
     bool led;
     bool has_admitted;     /* it has admitted a client since its start */
     bool awaits_root_list; /* its state may be a new cell's, before "/" got its access list */
+    bool level_hold;       /* the feature level is on hold */
     enum fitness fitness;
     int64_t lease_until_ns; /* own lease as leader, 0 if none */
     uint64_t cell_open;     /* nonzero once it has applied ENTRY_OPEN */

@@ -2,6 +2,7 @@
 add_library(coord_state STATIC
     acl.c
     acl_right.c
+    answer.c
     apply.c
     byzantine/links.c
     byzantine/root.c
@@ -13,6 +14,7 @@ add_library(coord_state STATIC
     commands/begin.c
     commands/compare.c
     commands/force.c
+    commands/history.c
     commands/keep.c
     commands/lock.c
     commands/node.c
@@ -33,6 +35,14 @@ add_library(coord_state STATIC
     load.c
     lock.c
     node.c
+    past/change_page.c
+    past/past_page.c
+    past/reading.c
+    past/recording.c
+    past/retention.c
+    past/then.c
+    past/trails.c
+    past/versions.c
     path.c
     quota.c
     quota_judge.c quota_usage.c
@@ -45,6 +55,7 @@ add_library(coord_state STATIC
     semaphore.c
     sequencer.c
     session.c
+    settings.c
     state.c
     step.c
     subtree.c

@@ -156,6 +156,23 @@ void acl_put_value(const struct acl *list, struct buffer *value)
     }
 }
 
+struct reader acl_entries_of_value(struct slice value)
+{
+    struct reader r = reader_of(value);
+    (void)reader_u64(&r);
+    return r;
+}
+
+bool acl_take_entry(struct reader *r, struct acl_entry *ret_entry)
+{
+    struct acl_entry entry = {.right = reader_u8(r)};
+    entry.who = reader_slice(r);
+    if (r->failed || entry.right > ACL_ADMIN)
+        return false;
+    *ret_entry = entry;
+    return true;
+}
+
 struct record *acl_load(struct state *s, struct slice key, struct slice value)
 {
     struct acl_entry entries[ACL_ENTRIES_MAX];
@@ -163,9 +180,7 @@ struct record *acl_load(struct state *s, struct slice key, struct slice value)
     uint64_t revision = reader_u64(&r);
     uint32_t count = 0;
     do {
-        entries[count].right = reader_u8(&r);
-        entries[count].who = reader_slice(&r);
-        if (r.failed || acl_check_entry(entries, count) != NULL)
+        if (!acl_take_entry(&r, &entries[count]) || acl_check_entry(entries, count) != NULL)
             return NULL;
     } while (++count < ACL_ENTRIES_MAX && r.left > 0);
 

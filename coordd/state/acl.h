@@ -120,6 +120,10 @@ void acl_free(struct state *s, struct acl *list);
 void acl_free_all(struct state *s);
 
 void acl_put_value(const struct acl *list, struct buffer *value);
+/* Returns a reader of the entries in the value of a list's record, for acl_take_entry. */
+struct reader acl_entries_of_value(struct slice value);
+/* Reads the next entry, whose text it borrows. Returns false at the end, or if it is malformed. */
+bool acl_take_entry(struct reader *r, struct acl_entry *ret_entry);
 /* Loads an access list from its record; `key` lacks the kind. Returns NULL if the record is
  * invalid. */
 struct record *acl_load(struct state *s, struct slice key, struct slice value);

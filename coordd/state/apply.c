@@ -55,11 +55,13 @@ void state_apply(struct state *s, struct slice batch, struct state_output *out)
         s->time_ms = decoded->time_ms;
     hand_over_see_batch(s);
     history_begin_batch(s);
+    versions_begin_batch(s, decoded);
     for (size_t i = 0; i < decoded->n_commands; i++) {
         fetch_ahead(s, decoded, i);
         command_apply(s, out, decoded->commands[i], (uint32_t)i);
     }
     history_end_batch(s);
+    versions_end_batch(s);
     out->comparison.alone = decoded->n_commands == 1;
     ledger_touch(&s->ledger, &s->record);
     ledger_settle(s);

@@ -62,14 +62,16 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
     hand_over_see_batch(s); /* also one that began in this batch: it was not the last */
     if (command->session != 0 && !admit(&step))
         return;
+    versions_begin_command(s, &step);
     enum err e = command_check(command, &s->limits, &refusal);
     step.why = refusal.why;
     if (refusal.part > 0)
         command_transaction_failed(&step, refusal.part);
     bool killed = step.session != NULL && step.session->killed;
-    uint32_t revoked_before = step.session == NULL ? 0 : step.session->revoked_count;
+    bool was_held = step.session != NULL && session_hold(step.session) != STATE_HOLD_NONE;
     if (e == ERR_OK && killed && command_traits(command)->when_killed == KILLED_REFUSED)
-        e = step_refuse(&step, ERR_CANCELLED, "session: is being ended by force");
+        e = step_refuse_for(&step, ERR_CANCELLED, REASON_SESSION_KILLED,
+                            "session: is being ended by force");
     if (e == ERR_OK && has_acls(s))
         e = command_authorize(&step);
     if (e == ERR_OK)
@@ -81,10 +83,11 @@ void command_apply(struct state *s, struct state_output *out, const Coord__V1__C
     if (!step.answered)
         step_answer(&step, e);
     const struct session *after = step.session;
-    if (revoked_before > 0 && after != NULL && session_hold(after) == STATE_HOLD_NONE)
+    if (was_held && after != NULL && session_hold(after) == STATE_HOLD_NONE)
         step_session_note(&step, STATE_SESSION_RESTORED, after->id, after->ttl_ms);
     if (step.changed)
         history_add(s, out->events + events_before, out->events_count - events_before);
     if (out->audits_writes && e == ERR_OK)
         step_audit_write(&step);
+    s->versions.step = NULL;
 }

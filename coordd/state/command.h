@@ -36,6 +36,10 @@ void command_settle_lock(struct step *step, struct lock *lock, bool content_chan
  * acquires; none of them can be granted to it. died: with their delays. */
 void command_leave_locks(struct step *step, struct session *session, bool died);
 void command_leave_lines(struct step *step, struct session *session);
+/* Marks the session as killed, and records who did that to its grants. */
+void command_mark_killed(struct step *step, struct session *session);
+/* Ends one grant as the death of its holder would. */
+void command_expire_grant(struct step *step, struct claim *holder);
 /* The answer says which part of the transaction did not hold. */
 void command_transaction_failed(struct step *step, uint32_t part);
 

@@ -13,36 +13,42 @@
 
 /* Each row has a choice of Command.op, its member of the union, and its sender. CLIENT: it is also
  * a choice of Write.op. LEADER: it is not, and only a server builds it. */
-#define COMMAND_TABLE(ROW)                          \
-    ROW(CREATE, create, CLIENT)                     \
-    ROW(PUT, put, CLIENT)                           \
-    ROW(DELETE, delete_, CLIENT)                    \
-    ROW(TRANSACTION, transaction, CLIENT)           \
-    ROW(ACQUIRE, acquire, CLIENT)                   \
-    ROW(RELEASE, release, CLIENT)                   \
-    ROW(CANCEL, cancel, CLIENT)                     \
-    ROW(END_SESSION, end_session, CLIENT)           \
-    ROW(FORCE_UNLOCK, force_unlock, CLIENT)         \
-    ROW(KILL_SESSION, kill_session, CLIENT)         \
-    ROW(SET_ACL, set_acl, CLIENT)                   \
-    ROW(SET_QUOTA, set_quota, CLIENT)               \
-    ROW(KEEP, keep, CLIENT)                         \
-    ROW(RELEASE_KEPT, release_kept, CLIENT)         \
-    ROW(ZOOKEEPER_INIT, zookeeper_init, CLIENT)     \
-    ROW(ZOOKEEPER_IMPORT, zookeeper_import, CLIENT) \
-    ROW(ZOOKEEPER_WRITE, zookeeper_write, LEADER)   \
-    ROW(ZOOKEEPER_REAP, zookeeper_reap, LEADER)     \
-    ROW(KEEP_CLOCK, keep_clock, LEADER)             \
-    ROW(EXPIRE_KEPT, expire_kept, LEADER)           \
-    ROW(ADD_REVOCATIONS, add_revocations, LEADER)   \
-    ROW(OPEN_SESSION, open_session, LEADER)         \
-    ROW(EXPIRE_SESSION, expire_session, LEADER)     \
-    ROW(END_LOCK_DELAY, end_lock_delay, LEADER)     \
-    ROW(HAND_OVER, hand_over, LEADER)               \
-    ROW(COMPARE_STATES, compare_states, LEADER)     \
-    ROW(BEGIN_CACHING, begin_caching, LEADER)       \
-    ROW(BEGIN_CELL, begin_cell, LEADER)             \
+#define COMMAND_TABLE(ROW)                                \
+    ROW(CREATE, create, CLIENT)                           \
+    ROW(PUT, put, CLIENT)                                 \
+    ROW(DELETE, delete_, CLIENT)                          \
+    ROW(TRANSACTION, transaction, CLIENT)                 \
+    ROW(ACQUIRE, acquire, CLIENT)                         \
+    ROW(RELEASE, release, CLIENT)                         \
+    ROW(CANCEL, cancel, CLIENT)                           \
+    ROW(END_SESSION, end_session, CLIENT)                 \
+    ROW(FORCE_UNLOCK, force_unlock, CLIENT)               \
+    ROW(KILL_SESSION, kill_session, CLIENT)               \
+    ROW(ACKNOWLEDGE_REVOKED, acknowledge_revoked, CLIENT) \
+    ROW(SET_ACL, set_acl, CLIENT)                         \
+    ROW(SET_QUOTA, set_quota, CLIENT)                     \
+    ROW(SET_HISTORY, set_history, CLIENT)                 \
+    ROW(FORGET, forget, CLIENT)                           \
+    ROW(KEEP, keep, CLIENT)                               \
+    ROW(RELEASE_KEPT, release_kept, CLIENT)               \
+    ROW(ZOOKEEPER_INIT, zookeeper_init, CLIENT)           \
+    ROW(ZOOKEEPER_IMPORT, zookeeper_import, CLIENT)       \
+    ROW(ZOOKEEPER_WRITE, zookeeper_write, LEADER)         \
+    ROW(ZOOKEEPER_REAP, zookeeper_reap, LEADER)           \
+    ROW(KEEP_CLOCK, keep_clock, LEADER)                   \
+    ROW(EXPIRE_KEPT, expire_kept, LEADER)                 \
+    ROW(ADD_REVOCATIONS, add_revocations, LEADER)         \
+    ROW(OPEN_SESSION, open_session, LEADER)               \
+    ROW(EXPIRE_SESSION, expire_session, LEADER)           \
+    ROW(EXPIRE_REVOKED, expire_revoked, LEADER)           \
+    ROW(END_LOCK_DELAY, end_lock_delay, LEADER)           \
+    ROW(HAND_OVER, hand_over, LEADER)                     \
+    ROW(COMPARE_STATES, compare_states, LEADER)           \
+    ROW(BEGIN_CACHING, begin_caching, LEADER)             \
+    ROW(BEGIN_CELL, begin_cell, LEADER)                   \
     ROW(DROP_WITNESS, drop_witness, LEADER)
+
+enum { NOT_STAMPED = 0 };
 
 struct command_traits {
     /* The feature level that adds the command. Below it, a client's Write of it is refused. */
@@ -64,6 +70,9 @@ struct command_traits {
     /* The usual class of its entries in the audit log. A command that any client can repeat at will
      * must not displace an administrator's entries. */
     enum { AUDITED_AS_WRITE, AUDITED_AS_ADMIN } audit;
+    /* The first feature level that changes the command's rules, or NOT_STAMPED. From that level on,
+     * the leader writes the cell's level into Command.level. */
+    uint32_t stamped_from;
 };
 
 struct checking;

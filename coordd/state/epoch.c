@@ -70,6 +70,7 @@ static void vacate(struct state *s, struct lock *lock, bool keeps_delay)
             ledger_touch(&s->ledger, &holder->record);
             continue;
         }
+        versions_grant_ends(s, holder, s->revision);
         if (leader_has_value(holder))
             leader_clear_value(s, holder, s->revision);
         lock_leave(s, holder);
@@ -112,6 +113,7 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
     CHECK(terms->epoch >= state_next_epoch_min(s) && terms->epoch <= EPOCH_MAX);
     memmove(s->cell, terms->cell, sizeof s->cell);
     s->epoch = terms->epoch;
+    versions_begin_epoch(s, first_number(s));
     if (s->time_ms < terms->time_s * 1000)
         s->time_ms = terms->time_s * 1000;
     if (s->revision == STATE_REVISION_FIRST)
@@ -135,6 +137,7 @@ struct epoch_losses state_begin_epoch(struct state *s, const struct epoch_terms 
     transient_sweep(s, NULL);
     links_forget_all(s);
     history_restart(s);
+    versions_end_batch(s);
     hand_over_drop(s);
     if (terms->wait_ms > 0)
         begin_wait(s, terms->wait_ms);
@@ -163,6 +166,7 @@ void state_begin_cell(struct state *s, uint32_t wait_ms)
     node_date_root(s, s->revision);
     history_restart(s);
     history_begin_batch(s);
+    versions_restart(s);
     if (wait_ms > 0)
         begin_wait(s, wait_ms);
 }

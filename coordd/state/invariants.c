@@ -126,6 +126,7 @@ static const char *check_claim(const struct state *s, const struct lock *lock,
     HOLDS(held || kept_find(claim->session, claim->seq) == NULL, "claim: waits, but was answered");
     HOLDS(held || !claim->session->killed, "claim: a killed session waits");
     HOLDS(held || !claim->revoked, "claim: revoked, but not held");
+    HOLDS(claim->revoked || !claim->acknowledged, "claim: acknowledged, but not revoked");
     HOLDS(claim->lock_delay_ms <= LIMIT_LOCK_DELAY_MS, "claim: lock delay");
     const struct ephemeral *ephemeral = lock->node->ephemeral;
     HOLDS(claim->permits <= PERMITS_MAX, "claim: permits");
@@ -329,13 +330,15 @@ static const char *check_session(const struct state *s, const struct session *se
     HOLDS(claims_count == session->claims_by_handle.count, "session: claims");
     HOLDS(claims_count == (size_t)session->locks_count + session->waits_count,
           "session: counts of claims");
-    uint32_t held = 0, revoked = 0;
+    uint32_t held = 0, revoked = 0, acknowledged = 0;
     for (struct avl_node *a = avl_first(&session->claims_by_seq); a != NULL; a = avl_next(a)) {
         held += claim_is_held(container_of(a, struct claim, by_seq));
         revoked += container_of(a, struct claim, by_seq)->revoked;
+        acknowledged += container_of(a, struct claim, by_seq)->acknowledged;
     }
     HOLDS(held == session->locks_count, "session: count of locks");
     HOLDS(revoked == session->revoked_count, "session: count of revoked locks");
+    HOLDS(acknowledged == session->acknowledged_count, "session: count of acknowledged locks");
     for (struct avl_node *a = avl_first(&session->ephemerals); a != NULL; a = avl_next(a)) {
         const struct ephemeral *e = container_of(a, struct ephemeral, by_instance);
         HOLDS(e->owner == session && e->node->ephemeral == e, "session: ephemeral");
@@ -415,6 +418,8 @@ const char *state_check(const struct state *s)
         broken = links_check(s);
     if (broken == NULL)
         broken = check_history(s);
+    if (broken == NULL)
+        broken = versions_check(s);
     if (broken == NULL && s->hand_over != NULL && !hand_over_is_sound(s->hand_over))
         broken = "hand-over: order";
     if (broken == NULL && !seen_are_there(s))

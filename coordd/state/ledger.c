@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/state/answer.h"
 #include "coordd/state/machine.h"
+#include "coordd/state/session.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/hash.h"
 
@@ -144,7 +146,7 @@ static void unhand(struct ledger *l, struct record *r)
         return;
     struct record *moved = list_take_out(&l->handed, place);
     if (moved != NULL)
-        moved->dirty = place & 0xfffffffu;
+        moved->dirty = place & RECORD_PLACE_MASK;
 }
 
 static void make_dirty(struct ledger *l, struct record *r)
@@ -152,7 +154,7 @@ static void make_dirty(struct ledger *l, struct record *r)
     if (r->handed)
         unhand(l, r);
     if (r->dirty == 0)
-        r->dirty = list_add(dirty_of(l, r), r) & 0xfffffffu;
+        r->dirty = list_add(dirty_of(l, r), r) & RECORD_PLACE_MASK;
 }
 
 static void undirty(struct ledger *l, struct record *r)
@@ -188,7 +190,8 @@ static void count_in(struct ledger *l, struct record *r)
 /* Their keys have a number that only rises: once removed, never there again. */
 static bool goes_for_ever(const struct record *r)
 {
-    return r->kind == RECORD_ANSWER || r->kind == RECORD_PAST || r->kind == RECORD_SESSION;
+    return r->kind == RECORD_ANSWER || r->kind == RECORD_PAST || r->kind == RECORD_SESSION ||
+           r->kind == RECORD_VERSION;
 }
 
 static void note_removed(struct ledger *l, struct slice key)
@@ -222,6 +225,11 @@ void ledger_remove(struct state *s, struct record *r)
         note_removed(l, buffer_slice(&l->scratch));
     }
     r->stored = 0;
+}
+
+static size_t unhashed_bytes(struct slice answer)
+{
+    return answer.length - answer_hashed_bytes(answer);
 }
 
 /* The scratch buffer holds length of key, key, value: one text for one record. */
@@ -269,6 +277,8 @@ static void settle(struct state *s, struct record *r)
     if (is_new && !goes_for_ever(r) && was_removed(l, slice_of(l->scratch.data + 4, key_length)))
         r->stored = 1;
     record_put_value(s, r, &l->scratch);
+    if (r->kind == RECORD_ANSWER)
+        l->scratch.length -= unhashed_bytes(kept_answer(container_of(r, struct kept, record)));
     hash_scratch(l, r->hash);
     count_in(l, r);
     make_dirty(l, r);
@@ -291,7 +301,10 @@ void ledger_settle(struct state *s)
 
 void ledger_hash(uint64_t sum[2], struct slice key, struct slice value)
 {
+    enum { SEQ_BYTES = 8 }; /* before the packed answer */
     struct buffer b = BUFFER_INIT;
+    if (key.length > 0 && key.data[0] == RECORD_ANSWER && value.length > SEQ_BYTES)
+        value.length -= unhashed_bytes(slice_of(value.data + SEQ_BYTES, value.length - SEQ_BYTES));
     buffer_put_slice(&b, key);
     buffer_put(&b, value.data, value.length);
     for (int lane = 0; lane < 2; lane++)
@@ -392,7 +405,7 @@ static size_t take_dirty(struct state *s, struct buffer *value, ledger_take *tak
     undirty(l, r);
     r->stored = 1;
     if (l->keeps) {
-        r->dirty = list_add(&l->handed, r) & 0xfffffffu;
+        r->dirty = list_add(&l->handed, r) & RECORD_PLACE_MASK;
         r->handed = 1;
     }
     return l->scratch.length + value->length;

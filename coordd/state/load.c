@@ -44,18 +44,16 @@ static struct record *load_meta(struct state *s, struct slice key, struct slice 
         *limits[i] = reader_u32(&r);
     if (r.left > 0) {
         s->epoch = reader_u64(&r);
-        if (s->epoch == 0 || s->epoch > s->sessions_opened >> EPOCH_COUNTER_BITS)
+        if (r.left > 0)
+            versions_load_meta(&s->versions, &r);
+        if ((s->epoch == 0 && !s->versions.started) ||
+            s->epoch > s->sessions_opened >> EPOCH_COUNTER_BITS)
             return NULL;
     }
     if (!reader_done(&r) || key.length != 1 || format != RECORD_FORMAT)
         return NULL;
     s->history.floor = s->revision; /* as long as no other record says more */
     return memcmp(cell.data, s->cell, sizeof s->cell) == 0 ? &s->record : NULL;
-}
-
-static bool is_text(struct slice text, size_t bytes_max)
-{
-    return text.length <= bytes_max && text_is_utf8(text);
 }
 
 static struct record *load_session(struct state *s, struct slice key, struct slice value)
@@ -71,19 +69,25 @@ static struct record *load_session(struct state *s, struct slice key, struct sli
     uint64_t highest = reader_u64(&r);
     uint64_t kept_order = reader_u64(&r);
     uint8_t flags = reader_u8(&r);
+    struct run run = {0};
+    if ((flags & SESSION_RUNS) != 0) {
+        run.last_s = reader_u32(&r);
+        run.count = reader_u32(&r);
+    }
     terms.host = reader_slice(&r);
     terms.principal = reader_slice(&r);
     key = after_kind(key);
     terms.keeps = (flags & SESSION_KEEPS) != 0;
     terms.zookeeper = (flags & SESSION_ZOOKEEPER) != 0;
-    if (r.failed || flags >= 2 * SESSION_ZOOKEEPER || key.length != 8 ||
-        !is_text(terms.host, STATE_HOST_BYTES_MAX) ||
-        !is_text(terms.principal, STATE_PRINCIPAL_BYTES_MAX))
+    if (r.failed || flags >= 2 * SESSION_RUNS || key.length != 8 ||
+        !text_fits(terms.host, STATE_HOST_BYTES_MAX) ||
+        !text_fits(terms.principal, STATE_PRINCIPAL_BYTES_MAX))
         return NULL;
     struct session *session = sessions_add(s, record_number(key), &terms);
     if (session == NULL || (terms.keeps && !keep_load(s, session->keep, &r)) || !reader_done(&r))
         return NULL;
     session->opened_ms = opened_ms;
+    session->run = run;
     session->lowest = lowest;
     session->highest = highest;
     session->kept_order = kept_order;
@@ -132,8 +136,9 @@ static struct node *find_node(const struct state *s, struct slice key)
 static struct record *load_node(struct state *s, struct slice key, struct slice value)
 {
     enum { BYTES = 8 * 8 };
-    bool transient = value.length == BYTES + 1 && value.data[BYTES] == NODE_TRANSIENT;
-    if (value.length != BYTES && !transient)
+    uint8_t flags = value.length > BYTES ? value.data[BYTES] : 0;
+    bool transient = (flags & NODE_TRANSIENT) != 0, has_hole = (flags & NODE_HAS_HOLE) != 0;
+    if (flags >= 2 * NODE_HAS_HOLE || value.length != BYTES + (flags != 0) + (has_hole ? 16u : 0))
         return NULL;
     struct node *node = make_node(s, after_kind(key));
     if (node == NULL || (transient && node == s->root))
@@ -149,6 +154,13 @@ static struct record *load_node(struct state *s, struct slice key, struct slice 
     node->created_ms = reader_u64(&r);
     node->modified_ms = reader_u64(&r);
     uint64_t owner_id = reader_u64(&r);
+    node->has_past = (flags & NODE_HAS_PAST) != 0;
+    if (has_hole) {
+        struct hole *hole = &subtree_own(s, node)->hole;
+        (void)reader_u8(&r); /* the flags */
+        hole->from = reader_u64(&r);
+        hole->to = reader_u64(&r);
+    }
     if (owner_id == 0)
         return &node->record;
     struct session *owner = sessions_find(s, owner_id);
@@ -179,6 +191,8 @@ static struct record *load_claim(struct state *s, struct slice key, struct slice
     terms.lock_delay_ms = reader_u32(&r);
     uint8_t revoked = reader_u8(&r);
     uint8_t flags = reader_u8(&r);
+    uint32_t waited_ms = (flags & CLAIM_WAITED) != 0 ? reader_u32(&r) : 0;
+    flags &= (uint8_t)~CLAIM_WAITED;
     terms.sets_content = (flags & CLAIM_SETS_CONTENT) != 0;
     terms.stops = (flags & CLAIM_STOPS) != 0;
     terms.resigns = (flags & CLAIM_RESIGNS) != 0;
@@ -187,8 +201,8 @@ static struct record *load_claim(struct state *s, struct slice key, struct slice
     terms.content = reader_bytes(&r, r.left);
     if (!reader_done(&r) ||
         ((flags & ~(CLAIM_RESIGNS | CLAIM_DRAINS)) >= CLAIM_APPLIES && terms.permits == 0) ||
-        (terms.drains && !terms.stops) || revoked > 1 || session == NULL ||
-        (revoked == 1 && generation == 0) ||
+        (terms.drains && !terms.stops) || revoked > CLAIM_ACKNOWLEDGED || session == NULL ||
+        (revoked != 0 && generation == 0) ||
         (mode != COORD__V1__LOCK_MODE__LOCK_SHARED &&
          mode != COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE) ||
         (!terms.sets_content && terms.content.length > 0) ||
@@ -206,8 +220,11 @@ static struct record *load_claim(struct state *s, struct slice key, struct slice
     struct claim *claim = lock_attach(s, node, session, &terms, ticket, generation, since_ms);
     if (claim == NULL)
         return NULL;
-    if (revoked == 1)
+    claim->waited_ms = waited_ms;
+    if (revoked != 0)
         lock_attach_revoked(claim);
+    if (revoked == CLAIM_ACKNOWLEDGED)
+        lock_attach_acknowledged(claim);
     return &claim->record;
 }
 
@@ -285,6 +302,8 @@ static struct record *load(struct state *s, struct slice key, struct slice value
         return revocation_load(s, after_kind(key), value);
     case RECORD_ZNODE:
         return znode_load(s, find_node(s, after_kind(key)), value);
+    case RECORD_VERSION:
+        return version_load(s, after_kind(key), value);
     case RECORD_LINK:
         return links_load(s, after_kind(key), value);
     default:

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "coordd/state/leader.h"
 #include "coordd/state/node.h"
 #include "coordd/state/path.h"
 #include "coordd/state/session.h"
@@ -54,6 +55,12 @@ struct claim *claim_of_handle(const struct session *session, uint64_t handle)
 {
     struct avl_node *found = avl_find(&session->claims_by_handle, &handle, compare_handle);
     return container_of_or_null(found, struct claim, by_handle);
+}
+
+struct claim *claim_of_grant(const struct session *session, uint64_t handle, uint64_t generation)
+{
+    struct claim *claim = session == NULL ? NULL : claim_of_handle(session, handle);
+    return claim != NULL && claim->generation == generation ? claim : NULL;
 }
 
 struct claim *claim_above_handle(const struct session *session, uint64_t handle)
@@ -359,11 +366,15 @@ void lock_grant(struct state *s, struct claim *first, uint64_t revision)
     count(s, first, false, -1);
     list_remove(&first->place);
     first->generation = revision;
+    if (versions_are_on(&s->versions)) {
+        uint64_t waited_ms = s->time_ms - first->since_ms;
+        first->waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
+    }
     first->since_ms = s->time_ms;
     link_lock(s, first, lock);
     ledger_count_out(&s->ledger, &first->record);
     if (first->sets_content) {
-        node_set_content(s, lock->node, first->content, revision);
+        leader_set_value(s, first, first->content, revision);
         charge(s, lock->node, QUOTA_BYTES, -(int64_t)first->content.length);
         forget_content(first);
     }
@@ -377,6 +388,7 @@ void lock_leave(struct state *s, struct claim *claim)
     ledger_remove(s, &claim->record);
     claim->lock->vacated |= held;
     claim->session->revoked_count -= claim->revoked;
+    claim->session->acknowledged_count -= claim->acknowledged;
     count(s, claim, held, -1);
     charge(s, claim->lock->node, QUOTA_BYTES, -(int64_t)claim->content.length);
     list_remove(&claim->place);
@@ -393,6 +405,7 @@ void lock_put_back(struct state *s, struct node *node, struct claim *claim)
     CHECK(link_session(claim));
     link_lock(s, claim, lock_of(s, node));
     claim->session->revoked_count += claim->revoked;
+    claim->session->acknowledged_count += claim->acknowledged;
     ledger_touch(&s->ledger, &claim->record);
 }
 
@@ -419,6 +432,19 @@ void lock_revoke(struct state *s, struct claim *holder)
 {
     lock_attach_revoked(holder);
     ledger_touch(&s->ledger, &holder->record);
+}
+
+void lock_attach_acknowledged(struct claim *revoked)
+{
+    CHECK(revoked->revoked && !revoked->acknowledged);
+    revoked->acknowledged = true;
+    revoked->session->acknowledged_count++;
+}
+
+void lock_acknowledge(struct state *s, struct claim *revoked)
+{
+    lock_attach_acknowledged(revoked);
+    ledger_touch(&s->ledger, &revoked->record);
 }
 
 /* ---- delays ---- */

@@ -69,11 +69,13 @@ struct claim {
     uint64_t since_ms;   /* granted, or joined the line */
     Coord__V1__LockMode mode;
     uint32_t lock_delay_ms;
+    uint32_t waited_ms;   /* of a holder, for the history; at most 49 days */
     uint32_t permits;     /* of an applicant: the limit of its semaphore; else 0 */
     bool stops;           /* goes ahead of applicants */
     bool drains;          /* a stop that is granted only while no permit is taken */
     bool resigns;         /* a candidate of an election; see leader.h */
     bool revoked;         /* taken by force: passes on when its holder has let go */
+    bool acknowledged;    /* revoked, and its client counts it as lost: it has a timer of its own */
     bool sets_content;    /* when granted; false once it is */
     struct slice content; /* owned copy; only with sets_content */
 };
@@ -117,6 +119,7 @@ void lock_settled(struct state *s, struct lock *lock);
 void lock_begin_delay(struct state *s, struct lock *lock, uint32_t delay_ms, uint64_t revision);
 void lock_end_delay(struct state *s, struct lock *lock);
 void lock_revoke(struct state *s, struct claim *holder);
+void lock_acknowledge(struct state *s, struct claim *revoked);
 /* Gives a holder that is not revoked to a session without claims. */
 void lock_move(struct state *s, struct claim *holder, struct session *to);
 bool claim_is_held(const struct claim *claim);
@@ -132,6 +135,8 @@ struct claim *claim_walk_next(struct claim_walk *walk); /* NULL at the end */
 
 struct claim *claim_of_seq(const struct session *session, uint64_t seq);
 struct claim *claim_of_handle(const struct session *session, uint64_t handle);
+/* Returns the handle's claim if it has this generation, and else NULL. `session` may be NULL. */
+struct claim *claim_of_grant(const struct session *session, uint64_t handle, uint64_t generation);
 struct claim *claim_above_handle(const struct session *session, uint64_t handle);
 
 /* When the oldest wait began, or 0. Candidates of elections wait by design, and do not count. It
@@ -154,6 +159,7 @@ struct claim *lock_attach(struct state *s, struct node *node, struct session *se
                           const struct claim_terms *terms, uint64_t ticket, uint64_t generation,
                           uint64_t since_ms);
 void lock_attach_revoked(struct claim *holder);
+void lock_attach_acknowledged(struct claim *revoked);
 /* For the undo log: a holder that lock_leave took out comes back. */
 void lock_put_back(struct state *s, struct node *node, struct claim *claim);
 void claim_free(struct claim *claim);

@@ -8,6 +8,7 @@
 #include "coordd/state/keep.h"
 #include "coordd/state/ledger.h"
 #include "coordd/state/limits.h"
+#include "coordd/state/past/versions.h"
 #include "coordd/state/quota.h"
 #include "coordd/state/record.h"
 #include "coordd/state/revocations.h"
@@ -64,6 +65,7 @@ struct state {
     struct list gates_due;  /* of struct lock: semaphore.h */
     struct buffer unlocked; /* paths: transient.h */
     struct history history;
+    struct versions versions;
     struct hand_over *hand_over; /* owned; NULL: none */
     struct acls acls;
     struct quotas quotas;
@@ -84,6 +86,21 @@ struct state {
 static inline bool is_byzantine(const struct state *s)
 {
     return s->links.key_set.length != 0;
+}
+
+/* True if an answer that is not stored may have what feature level 8 adds. All servers of a
+ * Byzantine cell must give the same answer, whatever their release. */
+static inline bool may_tell_news(const struct state *s)
+{
+    enum { FIRST_LEVEL = 8 };
+    return !is_byzantine(s) || state_level(s) >= FIRST_LEVEL;
+}
+
+/* True from the first batch of feature level 8 on, which starts the history. The state then says
+ * who is a candidate, and gives each refusal a number (answer.h). */
+static inline bool is_explicit(const struct state *s)
+{
+    return s->versions.started;
 }
 
 static inline bool has_acls(const struct state *s)

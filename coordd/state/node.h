@@ -50,7 +50,8 @@ struct node {
     struct avl_node sibling; /* in parent's children */
     uint32_t subtree;        /* its row (subtree.h) */
     uint16_t name_length;
-    unsigned seen : 15; /* see seen.h */
+    unsigned seen : 14; /* see seen.h */
+    bool has_past : 1;  /* see node_has_past */
     bool transient : 1; /* see transient.h */
     uint8_t name[];
 };
@@ -73,6 +74,15 @@ void node_remove(struct state *s, struct node *node, uint64_t revision);
 void node_set_content(struct state *s, struct node *node, struct slice content, uint64_t revision);
 void node_lock_changed(struct state *s, struct node *node, uint64_t revision);
 void node_set_transient(struct state *s, struct node *node, bool transient);
+/* Keeps the node in the history while it is transient, because it was permanent, had a permanent
+ * child, or was written. */
+void node_give_past(struct state *s, struct node *node);
+
+/* True if the history (past/versions.h) records the node's changes. */
+static inline bool node_has_past(const struct node *node)
+{
+    return node->ephemeral == NULL && node->znode == NULL && (!node->transient || node->has_past);
+}
 
 struct slice node_name(const struct node *node);
 struct slice node_content(const struct node *node);
@@ -82,7 +92,8 @@ uint64_t node_modified_revision(const struct node *node);
 struct slice node_path(const struct node *node, char *out);
 /* Fills *stat; its path borrows `path`, which must end in a NUL. The answers to writes use it and
  * are hashed, so a new field here needs a new feature level. */
-void node_stat(const struct node *node, const char *path, Coord__V1__Stat *stat);
+void node_stat(const struct state *s, const struct node *node, const char *path,
+               Coord__V1__Stat *stat);
 
 /* The walk through the whole tree, parents first, children by name. NULL at the
  * end. */
@@ -106,7 +117,7 @@ void node_free_all(struct state *s);
 struct node_fields {
     uint64_t content_generation, lock_generation, acl_generation, children_generation;
     uint64_t modified_ms;
-    bool transient;
+    bool transient, has_past;
     struct znode_fields zookeeper;
 };
 struct node_fields node_fields(const struct node *node);

@@ -6,12 +6,16 @@
 #include <string.h>
 
 #include "coord/v1/coord.pb-c.h"
+#include "coordd/state/byzantine/links.h"
 #include "coordd/state/history_page.h"
+#include "coordd/state/leader.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
+#include "coordd/state/past/reading.h"
 #include "coordd/state/path.h"
 #include "coordd/state/sequencer.h"
 #include "coordd/state/session.h"
+#include "coordd/state/who.h"
 #include "libcoord/base/arena.h"
 #include "libcoord/base/narrow.h"
 
@@ -35,6 +39,12 @@ static enum err no(struct reading *r, enum err e, const char *why)
 {
     r->why = why;
     return e;
+}
+
+static enum err too_many_children(struct reading *r, const char *why)
+{
+    r->answer.reason = COORD__V1__ANSWER__REASON__TOO_MANY_CHILDREN;
+    return no(r, ERR_TOO_LARGE, why);
 }
 
 static void *take(struct reading *r, size_t size_bytes)
@@ -82,7 +92,7 @@ static Coord__V1__Content *content_of(struct reading *r, const struct node *node
     coord__v1__content__init(&r->content);
     r->content.data = data_of(node);
     r->content.stat = &r->stat;
-    node_stat(node, path, &r->stat);
+    node_stat(r->state, node, path, &r->stat);
     return &r->content;
 }
 
@@ -103,7 +113,7 @@ static enum err read_stat(struct reading *r, const Coord__V1__GetStat *get)
     enum err e = find(r, get->path, get->instance, &node);
     if (e != ERR_OK)
         return e;
-    node_stat(node, get->path, &r->stat);
+    node_stat(r->state, node, get->path, &r->stat);
     if (node->znode != NULL)
         r->stat.zookeeper = znode_describe(node->znode, &r->arena);
     r->answer.body_case = COORD__V1__ANSWER__BODY_STAT;
@@ -165,7 +175,7 @@ static enum err read_list(struct reading *r, const Coord__V1__List *list)
     struct node *child = next_child(r, node, slice_of_string(list->after));
     while (child != NULL && listing->n_children < limit && bytes < READ_PAGE_BYTES_MAX) {
         Coord__V1__Stat *stat = take(r, sizeof *stat);
-        node_stat(child, child_path(r, list->path, child), stat);
+        node_stat(r->state, child, child_path(r, list->path, child), stat);
         listing->children[listing->n_children++] = stat;
         bytes += coord__v1__stat__get_packed_size(stat);
         child = next_child(r, node, node_name(child));
@@ -185,7 +195,7 @@ static enum err read_children(struct reading *r, const Coord__V1__List *list)
     if (e != ERR_OK)
         return e;
     if (node->children.count > READ_CHILDREN_MAX)
-        return no(r, ERR_TOO_LARGE, "path: has more than 10000 children; list them in pages");
+        return too_many_children(r, "path: has more than 10000 children; list them in pages");
 
     Coord__V1__Listing *listing = take(r, sizeof *listing);
     coord__v1__listing__init(listing);
@@ -196,13 +206,13 @@ static enum err read_children(struct reading *r, const Coord__V1__List *list)
     for (struct node *child = next_child(r, node, slice_of_string("")); child != NULL;
          child = next_child(r, node, node_name(child))) {
         Coord__V1__Stat *stat = take(r, sizeof *stat);
-        node_stat(child, child_path(r, list->path, child), stat);
+        node_stat(r->state, child, child_path(r, list->path, child), stat);
         listing->children[listing->n_children++] = stat;
         listing->contents[listing->n_contents++] = data_of(child);
         bytes += coord__v1__stat__get_packed_size(stat) + stat->content_bytes;
         *r->state->work += 2; /* a refusal has no bytes to show for it */
         if (bytes > READ_CHILDREN_BYTES_MAX)
-            return no(r, ERR_TOO_LARGE, "path: its children exceed 2 MiB; list them in pages");
+            return too_many_children(r, "path: its children exceed 2 MiB; list them in pages");
     }
     r->answer.body_case = COORD__V1__ANSWER__BODY_LISTING;
     r->answer.listing = listing;
@@ -216,6 +226,59 @@ static enum err read_history(struct reading *r, const Coord__V1__GetHistory *ask
         return e;
     r->answer.body_case = COORD__V1__ANSWER__BODY_HISTORY;
     r->answer.history = history_page(r->state, r->principal, asked, &r->arena);
+    return ERR_OK;
+}
+
+static struct past_reading past_reading_of(struct reading *r)
+{
+    bool reads_all = r->principal == NULL || who_is_operator(slice_of_string(r->principal));
+    return (struct past_reading){
+        .state = r->state, .principal = reads_all ? NULL : r->principal, .arena = &r->arena};
+}
+
+static enum err check_recorded_path(struct reading *r, const char *path)
+{
+    enum err e = check_path(r, path);
+    if (e == ERR_OK && zk_covers(r->state, slice_of_string(path)))
+        return no(r, ERR_UNSUPPORTED, "path: the history does not record ZooKeeper trees");
+    return e;
+}
+
+static enum err read_changes(struct reading *r, const Coord__V1__ListChanges *asked)
+{
+    struct past_reading past = past_reading_of(r);
+    enum err e = check_recorded_path(r, asked->path);
+    if (e != ERR_OK)
+        return e;
+    r->answer.body_case = COORD__V1__ANSWER__BODY_CHANGES;
+    r->answer.changes = change_page(&past, asked);
+    *r->state->work += past.steps;
+    return ERR_OK;
+}
+
+static enum err read_past(struct reading *r, const Coord__V1__GetPast *asked)
+{
+    struct past_reading past = past_reading_of(r);
+    enum err e = check_recorded_path(r, asked->path);
+    if (e != ERR_OK)
+        return e;
+    if (asked->cursor[0] != '\0' &&
+        (path_check(slice_of_string(asked->cursor), &limits_hard, &r->why) != ERR_OK ||
+         !path_within(slice_of_string(asked->cursor), slice_of_string(asked->path))))
+        return no(r, ERR_INVALID, "cursor: is not from an answer to this request");
+    e = past_page(&past, asked, &r->answer.past);
+    *r->state->work += past.steps;
+    if (e != ERR_OK)
+        return no(r, e, past.why);
+    r->answer.body_case = COORD__V1__ANSWER__BODY_PAST;
+    return ERR_OK;
+}
+
+static enum err read_history_limits(struct reading *r)
+{
+    struct past_reading past = past_reading_of(r);
+    r->answer.body_case = COORD__V1__ANSWER__BODY_HISTORY_LIMITS;
+    r->answer.history_limits = past_limits(&past);
     return ERR_OK;
 }
 
@@ -259,6 +322,8 @@ static Coord__V1__LockClaim *claim_info(struct reading *r, const struct claim *c
     info->generation = claim->generation;
     info->lease_left_ms = lease_left_ms(r, claim->session->id);
     info->revoking = claim->revoked;
+    info->candidacy = leader_candidacy(r->state, claim);
+    info->awaits_permits = claim->drains && !claim_is_held(claim) && may_tell_news(r->state);
     if (claim->session->keep != NULL)
         info->kept = kept_info(r, claim);
     return info;
@@ -460,6 +525,12 @@ static enum err serve(struct reading *r, const Coord__V1__Read *read)
         return read->list->contents ? read_children(r, read->list) : read_list(r, read->list);
     case COORD__V1__READ__OP_HISTORY:
         return read_history(r, read->history);
+    case COORD__V1__READ__OP_CHANGES:
+        return read_changes(r, read->changes);
+    case COORD__V1__READ__OP_PAST:
+        return read_past(r, read->past);
+    case COORD__V1__READ__OP_HISTORY_LIMITS:
+        return read_history_limits(r);
     case COORD__V1__READ__OP_CHECK:
         return read_check(r, read->check);
     case COORD__V1__READ__OP_LOCKS:
@@ -488,6 +559,8 @@ enum err state_read_as(const struct state *s, const char *principal, const Coord
     enum err e = serve(&r, read);
     r.answer.status = (Coord__V1__Status)e;
     r.answer.message = (char *)(e == ERR_OK ? "" : r.why);
+    if (e != ERR_OK && r.answer.reason == COORD__V1__ANSWER__REASON__UNSAID)
+        r.answer.reason = COORD__V1__ANSWER__REASON__OTHER;
     r.answer.revision = s->revision;
     struct narrow narrow;
     narrow_message(&narrow, &r.answer.base, r.answer.body_case);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "coordd/state/answer.h"
 #include "coordd/state/hand_over.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
@@ -57,7 +58,7 @@ uint64_t record_bytes(const struct record *r)
         return allocated(sizeof(struct claim)) + allocated(sizeof(struct lock)) +
                container_of(r, struct claim, record)->content.length;
     case RECORD_ANSWER: {
-        uint32_t length = container_of(r, struct kept, record)->length;
+        size_t length = answer_hashed_bytes(kept_answer(container_of(r, struct kept, record)));
         return allocated(sizeof(struct kept) +
                          (length < KEPT_USUAL_BYTES ? KEPT_USUAL_BYTES : length));
     }
@@ -66,6 +67,7 @@ uint64_t record_bytes(const struct record *r)
     case RECORD_META:
     case RECORD_DELAY:      /* its lock has claims, or few are left without */
     case RECORD_PAST:       /* bounded, and small beside a limit */
+    case RECORD_VERSION:    /* likewise */
     case RECORD_ACL:        /* likewise */
     case RECORD_QUOTA:      /* likewise */
     case RECORD_REVOCATION: /* likewise */
@@ -115,6 +117,9 @@ void record_put_key(const struct state *s, const struct record *r, struct buffer
     case RECORD_PAST:
         record_put_number(key, container_of(r, struct past, record)->first);
         return;
+    case RECORD_VERSION:
+        version_put_key(s, r, key);
+        return;
     case RECORD_HAND_OVER:
     case RECORD_CLOCK:
         return;
@@ -160,8 +165,10 @@ static void put_meta(const struct state *s, struct buffer *value)
     buffer_put_u32(value, s->limits.transaction_parts);
     buffer_put_u32(value, s->limits.transaction_bytes);
     buffer_put_u32(value, s->limits.history_bytes);
-    if (s->epoch != 0)
+    if (s->epoch != 0 || s->versions.started)
         buffer_put_u64(value, s->epoch);
+    if (s->versions.started)
+        versions_put_meta(&s->versions, value);
 }
 
 static void put_session(const struct session *session, struct buffer *value)
@@ -178,14 +185,17 @@ static void put_session(const struct session *session, struct buffer *value)
                                    (session->caches ? SESSION_CACHES : 0) |
                                    (session->witnessed ? SESSION_WITNESSED : 0) |
                                    (session->zookeeper ? SESSION_ZOOKEEPER : 0) |
+                                   (session->run.count != 0 ? SESSION_RUNS : 0) |
                                    (session->keep != NULL ? SESSION_KEEPS : 0)));
+    if (session->run.count != 0)
+        buffer_put_u64(value, (uint64_t)session->run.count << 32 | session->run.last_s);
     buffer_put_slice(value, slice_of_string(session->host));
     buffer_put_slice(value, slice_of_string(session->principal));
     if (session->keep != NULL)
         keep_put_value(session->keep, value);
 }
 
-static void put_node(const struct node *node, struct buffer *value)
+static void put_node(const struct state *s, const struct node *node, struct buffer *value)
 {
     buffer_put_u64(value, node->instance);
     buffer_put_u64(value, node->content_generation);
@@ -195,8 +205,16 @@ static void put_node(const struct node *node, struct buffer *value)
     buffer_put_u64(value, node->created_ms);
     buffer_put_u64(value, node->modified_ms);
     buffer_put_u64(value, node->ephemeral == NULL ? 0 : node->ephemeral->owner->id);
-    if (node->transient)
-        buffer_put_u8(value, NODE_TRANSIENT);
+    const struct hole *hole = &subtree_of(s, node)->hole;
+    if (!node->transient && !node->has_past && hole->to == 0)
+        return;
+    buffer_put_u8(value, (uint8_t)((node->transient ? NODE_TRANSIENT : 0) |
+                                   (node->has_past ? NODE_HAS_PAST : 0) |
+                                   (hole->to != 0 ? NODE_HAS_HOLE : 0)));
+    if (hole->to != 0) {
+        buffer_put_u64(value, hole->from);
+        buffer_put_u64(value, hole->to);
+    }
 }
 
 static void put_claim(const struct claim *claim, struct buffer *value)
@@ -208,12 +226,15 @@ static void put_claim(const struct claim *claim, struct buffer *value)
     buffer_put_u64(value, claim->since_ms);
     buffer_put_u8(value, (uint8_t)claim->mode);
     buffer_put_u32(value, claim->lock_delay_ms);
-    buffer_put_u8(value, claim->revoked);
+    buffer_put_u8(value, claim->acknowledged ? CLAIM_ACKNOWLEDGED : claim->revoked);
     buffer_put_u8(
         value,
         (uint8_t)((claim->sets_content ? CLAIM_SETS_CONTENT : 0) |
                   (claim->stops ? CLAIM_STOPS : 0) | (claim->resigns ? CLAIM_RESIGNS : 0) |
-                  (claim->drains ? CLAIM_DRAINS : 0) | (claim->permits != 0 ? CLAIM_APPLIES : 0)));
+                  (claim->waited_ms != 0 ? CLAIM_WAITED : 0) | (claim->drains ? CLAIM_DRAINS : 0) |
+                  (claim->permits != 0 ? CLAIM_APPLIES : 0)));
+    if (claim->waited_ms != 0)
+        buffer_put_u32(value, claim->waited_ms);
     if (claim->permits != 0)
         buffer_put_u32(value, claim->permits);
     buffer_put(value, claim->content.data, claim->content.length);
@@ -229,7 +250,7 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
         put_session(container_of(r, struct session, record), value);
         return;
     case RECORD_NODE:
-        put_node(container_of(r, struct node, record), value);
+        put_node(s, container_of(r, struct node, record), value);
         return;
     case RECORD_CONTENT: {
         const struct content *content = container_of(r, struct content, record);
@@ -256,6 +277,9 @@ void record_put_value(const struct state *s, const struct record *r, struct buff
     }
     case RECORD_PAST:
         past_put_value(container_of(r, struct past, record), is_byzantine(s), value);
+        return;
+    case RECORD_VERSION:
+        version_put_value(s, r, value);
         return;
     case RECORD_HAND_OVER:
         hand_over_put_value(container_of(r, struct hand_over, record), value);

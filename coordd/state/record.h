@@ -20,10 +20,13 @@
  *   REVOCATION  series                                a revocation list (revocations.h)
  *   ZNODE     path                                    what a node of a ZooKeeper tree has besides
  *   LINK      -, or session                           of a Byzantine cell (links.h)
+ *   VERSION   -, or serial                            of the history (past/versions.h)
  *
  * Numbers in keys are 64 bits big-endian, so that they sort; in values they are
  * little-endian of fixed width. Paths: see path.h. A node's content has a record
  * of its own so that a lock changing hands writes no content.
+ *
+ * The text of a refusal can differ between releases (answer.h).
  *
  * Invariant: one state has one set of records, byte for byte. */
 #ifndef COORD_STATE_RECORD_H
@@ -51,6 +54,7 @@ enum record_kind {
     RECORD_REVOCATION = 13,
     RECORD_ZNODE = 14,
     RECORD_LINK = 15,
+    RECORD_VERSION = 16,
 };
 enum { RECORD_FORMAT = 1 }; /* stands in the META record */
 /* The flags of a SESSION record. From SESSION_WITNESSED on they need feature level 4. */
@@ -60,6 +64,7 @@ enum {
     SESSION_KEEPS = 4,
     SESSION_WITNESSED = 8,
     SESSION_ZOOKEEPER = 16,
+    SESSION_RUNS = 32, /* level 8 */
 };
 /* The flags of a CLAIM record. */
 enum {
@@ -68,9 +73,16 @@ enum {
     CLAIM_APPLIES = 4, /* level 5 */
     CLAIM_RESIGNS = 8, /* level 6 */
     CLAIM_DRAINS = 16, /* level 7 */
+    CLAIM_WAITED = 32, /* level 8 */
 };
-/* The last byte of a transient node's record, which other nodes lack. Feature level 5. */
-enum { NODE_TRANSIENT = 1 };
+/* A claim's byte `revoked` is 0, 1 or, from level 8 on, this value. */
+enum { CLAIM_ACKNOWLEDGED = 2 };
+/* The flags of a NODE record. It lacks that byte if none is set. */
+enum {
+    NODE_TRANSIENT = 1, /* level 5 */
+    NODE_HAS_PAST = 2,  /* level 8 */
+    NODE_HAS_HOLE = 4,  /* level 8 */
+};
 
 /* Part of the object that the record is of; ledger.h writes all but `kind`. */
 struct record {
@@ -79,10 +91,10 @@ struct record {
     uint32_t counted : 1;  /* `hash` is in the sums */
     uint32_t stored : 1;   /* the last checkpoint has a record of this key */
     uint32_t handed : 1;   /* `dirty` is its place among what was handed over instead */
-    uint32_t dirty : 28;   /* 1 + place among what changed since the last checkpoint */
-    uint32_t kind : 4;
+    uint32_t dirty : 27;   /* 1 + place among what changed since the last checkpoint */
+    uint32_t kind : 5;
 };
-enum { RECORDS_MAX = (1 << 28) - 2 };
+enum { RECORD_PLACE_MASK = (1 << 27) - 1, RECORDS_MAX = RECORD_PLACE_MASK - 1 };
 
 void record_init(struct record *r, enum record_kind kind);
 /* Append the key, or the value, of the object that `r` is part of. */

@@ -71,6 +71,10 @@ void records_walk(const struct state *s, visit *see, void *context)
             see(context, &n->znode->record);
     }
     links_walk(s, see, context);
+    if (s->versions.started)
+        see(context, &s->versions.record);
+    for (struct avl_node *a = avl_first(&s->versions.by_serial); a != NULL; a = avl_next(a))
+        see(context, &version_of(a)->record);
 }
 
 void state_records(const struct state *s, state_record *take, void *context)

@@ -7,7 +7,7 @@
 #include "libcoord/base/hash.h"
 
 enum { CACHE_LINE_BYTES = 64, CONTENT_BYTES_USUAL = 100 };
-_Static_assert(NODES_SEEN <= UINT16_MAX, "a place must fit into a node");
+_Static_assert(2 * NODES_SEEN <= 1 << 14, "a place must fit into a node");
 
 static struct node **place_of(const struct state *s, struct slice path)
 {

@@ -169,7 +169,8 @@ enum err semaphore_judge(struct step *step, const Coord__V1__Acquire *c, const s
      * This answer is stored and hashed. */
     const struct list *holder = list_first(&node->lock->holders);
     if (!c->wait && holder != NULL && !container_of(holder, struct claim, place)->stops)
-        return step_refuse(step, ERR_UNSUPPORTED, "permits: an older client holds the queue");
+        return step_refuse_for(step, ERR_UNSUPPORTED, REASON_GATE_HELD,
+                               "permits: an older client holds the queue");
     (void)snprintf(why, sizeof why, "a permit is free, but the lock of %s stops admissions",
                    c->path);
     return refuse(step, ERR_LOCK_HELD, why);
@@ -185,8 +186,11 @@ static void grant(struct step *step, struct claim *applicant, const char *path)
                                       .seq = applicant->seq,
                                       .mode = applicant->mode,
                                       .lock_delay_ms = applicant->lock_delay_ms};
+    uint64_t since_ms = applicant->since_ms;
     lock_leave(step->state, applicant);
-    command_settle_lock(step, lock_join(step->state, node, session, &terms)->lock, false);
+    struct claim *claim = lock_join(step->state, node, session, &terms);
+    claim->since_ms = since_ms; /* it is granted at once, and its wait began at the gate */
+    command_settle_lock(step, claim->lock, false);
 }
 
 static void admit_at(struct step *step, struct lock *gate)
@@ -215,12 +219,14 @@ static void admit_at(struct step *step, struct lock *gate)
 
 void semaphore_admit(struct step *step)
 {
-    const char *why = step->why; /* save the command's own message */
+    const char *why = step->why; /* save the command's own refusal */
+    enum reason reason = step->reason;
     for (struct list *due; (due = list_first(&step->state->gates_due)) != NULL;) {
         list_remove(due);
         admit_at(step, container_of(due, struct lock, due));
     }
     step->why = why;
+    step->reason = reason;
 }
 
 uint64_t semaphore_weight_of_leaving(const struct lock *lock)

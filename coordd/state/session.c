@@ -77,7 +77,8 @@ enum state_hold session_hold(const struct session *session)
 {
     if (session->killed)
         return STATE_HOLD_KILLED;
-    return session->revoked_count > 0 ? STATE_HOLD_REVOKED : STATE_HOLD_NONE;
+    return session->revoked_count > session->acknowledged_count ? STATE_HOLD_REVOKED
+                                                                : STATE_HOLD_NONE;
 }
 
 /* The address sanitizer sees what is used after it was freed only if it is freed. */

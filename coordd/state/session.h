@@ -38,14 +38,16 @@ struct session {
     uint64_t opened_ms;
     uint64_t lowest, highest; /* of the client's numbers: not asked below; applied up to */
     uint64_t kept_order;
+    struct run run;              /* of its requests, for the history */
     struct avl kept;             /* of struct kept, by seq */
     struct list kept_in_order;   /* the same, oldest first */
     struct list late;            /* of struct kept, oldest first; in neither of these two */
     struct avl claims_by_seq;    /* of struct claim, held and waiting */
     struct avl claims_by_handle; /* the same */
     uint32_t locks_count, waits_count;
-    uint32_t revoked_count; /* of the locks: taken by force, and not let go yet */
-    bool killed;            /* by force: it holds on only until it or its lease ends */
+    uint32_t revoked_count;      /* of the locks: taken by force, and not let go yet */
+    uint32_t acknowledged_count; /* of those: its client counts them as lost */
+    bool killed;                 /* by force: it holds on only until it or its lease ends */
     bool caches;            /* it may keep answers to its reads: a new leader reckons with that */
     bool witnessed;         /* a witness may report the death of the process that opened it */
     bool zookeeper;         /* only ZooKeeper's protocol can use it */

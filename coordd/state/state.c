@@ -14,6 +14,7 @@
 #include "libcoord/base/check.h"
 
 _Static_assert((int)ERR_NO_SPACE == (int)COORD__V1__STATUS__NO_SPACE, "one table of outcomes");
+_Static_assert((int)ERR_FORGOTTEN == (int)COORD__V1__STATUS__FORGOTTEN, "one table of outcomes");
 _Static_assert((int)ERR_EXPIRED == (int)COORD__V1__STATUS__EXPIRED, "one table of outcomes");
 _Static_assert((int)ERR_CANCELLED == (int)COORD__V1__STATUS__CANCELLED, "one table of outcomes");
 
@@ -59,6 +60,7 @@ void state_free(struct state *s)
     free(s->seen);
     sessions_free_all(s);
     history_free_all(&s->history);
+    versions_free_all(s);
     hand_over_free(s->hand_over);
     ledger_release(&s->ledger);
     arena_release(&s->arena);
@@ -198,7 +200,7 @@ bool state_stat(const struct state *s, struct slice path, struct buffer *stat)
     Coord__V1__Stat message;
     memcpy(text, path.data, path.length);
     text[path.length] = '\0';
-    node_stat(node, text, &message);
+    node_stat(s, node, text, &message);
     coord__v1__stat__pack(&message,
                           buffer_extend(stat, coord__v1__stat__get_packed_size(&message)));
     return true;
@@ -264,7 +266,14 @@ bool state_is_revoked(const struct state *s, uint64_t session, uint64_t handle)
     if (found == NULL || session_hold(found) != STATE_HOLD_REVOKED)
         return false;
     const struct claim *claim = claim_of_handle(found, handle);
-    return claim != NULL && claim->revoked;
+    return claim != NULL && claim->revoked && !claim->acknowledged;
+}
+
+bool state_is_acknowledged(const struct state *s, uint64_t session, uint64_t handle,
+                           uint64_t generation)
+{
+    const struct claim *claim = claim_of_grant(sessions_find(s, session), handle, generation);
+    return claim != NULL && claim->acknowledged;
 }
 
 bool state_revoked_next(const struct state *s, uint64_t session, uint64_t after,
@@ -281,6 +290,7 @@ bool state_revoked_next(const struct state *s, uint64_t session, uint64_t after,
     *ret = (struct state_revoked){.path = lock_path(claim->lock),
                                   .instance = claim->lock->node->instance,
                                   .generation = claim->generation,
-                                  .handle = claim->handle};
+                                  .handle = claim->handle,
+                                  .is_acknowledged = claim->acknowledged};
     return true;
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "coordd/state/answer.h"
 #include "coordd/state/lock.h"
 #include "coordd/state/node.h"
 #include "coordd/state/sequencer.h"
@@ -14,13 +15,24 @@
 void step_begin(struct step *step, struct state *s, struct state_output *out,
                 const Coord__V1__Command *command, uint32_t index)
 {
-    *step = (struct step){.state = s, .out = out, .command = command, .index = index, .why = ""};
+    *step = (struct step){.state = s,
+                          .out = out,
+                          .command = command,
+                          .index = index,
+                          .why = "",
+                          .reason = REASON_OTHER};
     coord__v1__answer__init(&step->answer);
 }
 
 enum err step_refuse(struct step *step, enum err e, const char *why)
 {
+    return step_refuse_for(step, e, REASON_OTHER, why);
+}
+
+enum err step_refuse_for(struct step *step, enum err e, enum reason reason, const char *why)
+{
     step->why = why;
+    step->reason = reason;
     return e;
 }
 
@@ -93,7 +105,7 @@ struct slice step_event(struct step *step, enum state_event_kind kind, struct sl
     if (node != NULL) {
         Coord__V1__Stat stat;
         uint8_t packed[STAT_BYTES_MAX];
-        node_stat(node, copy, &stat);
+        node_stat(s, node, copy, &stat);
         event.stat = arena_copy(s, packed, coord__v1__stat__pack(&stat, packed));
         if (node->znode != NULL)
             event.zookeeper = znode_acls(node);
@@ -210,19 +222,30 @@ static uint8_t *pack_head(struct arena *arena, const Coord__V1__Answer *answer, 
 }
 
 /* A message's fields may follow each other in any order, so a body that is packed
- * already is put behind the rest of the answer. */
+ * already is put behind the rest of the answer. So is the text of a numbered refusal.
+ *
+ * Invariant SA1: from feature level 8 on, the text of an answer is not part of the state's hash. */
 static struct slice pack_answer(struct step *step, Coord__V1__Answer *answer, enum err status,
                                 const char *why, uint32_t field, struct slice body)
 {
+    bool is_numbered = status != ERR_OK && is_explicit(step->state);
+    struct slice text = slice_of_string(is_numbered ? why : "");
     answer->status = (Coord__V1__Status)status;
-    answer->message = (char *)why;
+    answer->message = (char *)(is_numbered ? "" : why);
     answer->revision = step->state->revision;
+    if (is_numbered)
+        answer->reason = (Coord__V1__Answer__Reason)step->reason;
     uint8_t *bytes;
-    uint8_t *end =
-        pack_head(&step->state->arena, answer, STEP_FIELD_BYTES_MAX + body.length, &bytes);
+    uint8_t *end = pack_head(&step->state->arena, answer,
+                             2 * (size_t)STEP_FIELD_BYTES_MAX + body.length + text.length, &bytes);
     if (body.data != NULL)
         end = step_put_field(end, field, body);
-    return slice_of(bytes, (size_t)(end - bytes));
+    size_t hashed_bytes = (size_t)(end - bytes);
+    if (text.length > 0)
+        end = step_put_field(end, ANSWER_FIELD_MESSAGE, text);
+    struct slice encoded = slice_of(bytes, (size_t)(end - bytes));
+    CHECK(!is_numbered || answer_hashed_bytes(encoded) == hashed_bytes); /* SA1 */
+    return encoded;
 }
 
 void step_answer(struct step *step, enum err status)

@@ -10,6 +10,7 @@
 
 #include "coord/v1/command.pb-c.h"
 #include "coordd/state/machine.h"
+#include "libcoord/base/reasons.h"
 
 struct claim;
 struct lock;
@@ -25,6 +26,7 @@ struct step {
     bool changed;            /* the revision was raised */
     bool answered;           /* by a grant; or it will be, by a later one */
     const char *why;         /* with a refusal: constant */
+    enum reason reason;      /* goes with `why` */
     /* The answer's body, if the handler sets one: a packed Stat, or in `answer`. */
     struct slice stat;
     struct slice done; /* or a packed TransactionDone, if data is not NULL */
@@ -35,9 +37,11 @@ struct step {
 void step_begin(struct step *step, struct state *s, struct state_output *out,
                 const Coord__V1__Command *command, uint32_t index);
 
-/* Returns `e`, with the reason noted. The text becomes part of the state and its hash, so it must
- * never change; wording.c has what clients see. */
+/* Returns `e`, with its text noted. Below feature level 8 the text becomes part of the state and
+ * its hash, so it must not change here; wording.c has what clients see. */
 enum err step_refuse(struct step *step, enum err e, const char *why);
+/* The same for a refusal that has a number of its own. */
+enum err step_refuse_for(struct step *step, enum err e, enum reason reason, const char *why);
 /* A copy with a NUL that lives as long as the output. */
 const char *step_keep_text(struct step *step, struct slice text);
 /* The node of a path; instance 0: whichever is there. */

@@ -37,11 +37,16 @@ const struct subtree *subtree_of(const struct state *s, const struct node *node)
     return &s->subtrees.rows[node->subtree];
 }
 
+struct subtree *subtree_own(struct state *s, struct node *node)
+{
+    if (node->subtree == 0)
+        node->subtree = new_row(&s->subtrees);
+    return &s->subtrees.rows[node->subtree];
+}
+
 struct subtree *subtree_of_parent(struct state *s, const struct node *node)
 {
-    if (node->parent->subtree == 0)
-        node->parent->subtree = new_row(&s->subtrees);
-    return &s->subtrees.rows[node->parent->subtree];
+    return subtree_own(s, node->parent);
 }
 
 void subtree_drop(struct state *s, struct node *node)

@@ -30,3 +30,8 @@ bool text_is_utf8(struct slice text)
 {
     return utf8_is_text(text.data, text.length);
 }
+
+bool text_fits(struct slice text, size_t bytes_max)
+{
+    return text.length <= bytes_max && text_is_utf8(text);
+}

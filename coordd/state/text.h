@@ -17,5 +17,7 @@ enum text_flaw {
 enum text_flaw text_flaw(struct slice text);
 /* UTF-8 without NUL; other control characters are welcome. */
 bool text_is_utf8(struct slice text);
+/* The same, and at most bytes_max long. */
+bool text_fits(struct slice text, size_t bytes_max);
 
 #endif

@@ -62,7 +62,10 @@ void undo_open(struct state *s)
 
 void undo_keep(struct state *s)
 {
-    for (struct note *note = s->undo.last; note != NULL; note = note->before) {
+    struct note *last = s->undo.last;
+    s->undo = (struct undo){0};
+    versions_keep_staged(s); /* it borrows the old contents */
+    for (struct note *note = last; note != NULL; note = note->before) {
         switch (note->kind) {
         case NOTE_CONTENT:
             free(note->content);
@@ -78,7 +81,6 @@ void undo_keep(struct state *s)
             break;
         }
     }
-    s->undo = (struct undo){0};
 }
 
 static void take_back(struct state *s, const struct note *note)
@@ -110,6 +112,7 @@ void undo_roll_back(struct state *s)
     s->undo = (struct undo){0}; /* what follows is not noted */
     for (const struct note *note = was.last; note != NULL; note = note->before)
         take_back(s, note);
+    versions_drop_staged(s);
     s->revision = was.revision;
     s->suffixes_given = was.suffixes_given;
 }

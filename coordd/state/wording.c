@@ -1,8 +1,10 @@
 /* wording.c - the error messages that clients see.
  *
- * A session's answers are stored in the state with their messages, and so are part of its hash.
- * Members of different releases must compute the same hash, so the texts in this folder's checks
- * and handlers are frozen. This table replaces some of them when an answer is sent to a client. */
+ * Below feature level 8, the messages of a session's answers are part of the state's hash
+ * (answer.h). So the texts in this folder's checks and handlers stay while a cell can be below that
+ * level. This table replaces some of them when an answer is sent to a client.
+ *
+ * The members of a Byzantine cell must send equal bytes, so there a new wording needs a level. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,15 +15,16 @@
 enum { MESSAGE_BYTES_MAX = 200 };
 
 struct wording {
-    const char *stored, *shown;
+    const char *stored, *shown; /* shown NULL: as stored */
     uint32_t limit;
     const char *unit; /* the limit's unit; NULL: the message names no limit */
 };
 
 /* Writes the shown form of a stored message to `out`, or returns false if it has none. The message
  * may have a prefix, such as "part 3: ". */
-static bool reword(const struct limits *l, const char *message, char out[MESSAGE_BYTES_MAX])
+static bool reword(const struct state *s, const char *message, char out[MESSAGE_BYTES_MAX])
 {
+    const struct limits *l = &s->limits;
 #define LIMIT(text, limit, unit) \
     {                            \
         text, text, limit, unit  \
@@ -62,6 +65,8 @@ static bool reword(const struct limits *l, const char *message, char out[MESSAGE
         PLAIN("path: the lock waits out its delay",
               "path: the lock is unavailable until its lock delay ends"),
         PLAIN("sequencer: of another cell", "sequencer: was issued by another cell"),
+        PLAIN("sequencer: the lock that it names is no longer held",
+              may_tell_news(s) ? err_text(ERR_STALE_SEQUENCER) : NULL),
         PLAIN("session: 0", "session: must not be 0"),
         PLAIN("session: none of this number", "session: no such session"),
         PLAIN("session: this needs one", "session: this request requires a session"),
@@ -72,7 +77,7 @@ static bool reword(const struct limits *l, const char *message, char out[MESSAGE
         const struct wording *w = &wordings[i];
         int prefix = (int)length - (int)strlen(w->stored);
 
-        if (prefix < 0 || strcmp(message + prefix, w->stored) != 0)
+        if (w->shown == NULL || prefix < 0 || strcmp(message + prefix, w->stored) != 0)
             continue;
         if (w->unit == NULL)
             (void)snprintf(out, MESSAGE_BYTES_MAX, "%.*s%s", prefix, message, w->shown);
@@ -90,10 +95,13 @@ struct slice state_reword_error(const struct state *s, struct slice answer, stru
     char message[MESSAGE_BYTES_MAX];
 
     CHECK(stored != NULL);
-    if (reword(&s->limits, stored->message, message)) {
-        Coord__V1__Answer shown = *stored;
+    Coord__V1__Answer shown = *stored;
 
+    if (reword(s, stored->message, message))
         shown.message = message;
+    if (!may_tell_news(s))
+        shown.reason = COORD__V1__ANSWER__REASON__UNSAID;
+    if (shown.message != stored->message || shown.reason != stored->reason) {
         buffer_clear(room);
         coord__v1__answer__pack(&shown,
                                 buffer_extend(room, coord__v1__answer__get_packed_size(&shown)));

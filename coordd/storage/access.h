@@ -5,6 +5,8 @@
 
 #include "coordd/storage/store.h"
 
+#define REMOVED_SERVERS_FILE "removed-servers" /* see coordd/seats/removed.h */
+
 /* Returns STORE_DENIED, with the reason in `why`, if ownership or modes keep this process from
  * reading and writing the directory, the databases, or the lock or positions file. Missing files
  * are no error. */

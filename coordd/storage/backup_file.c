@@ -144,6 +144,11 @@ static enum store_result open_plain(int fd, struct backup_file **ret, char *why,
     return r;
 }
 
+static void take_hold(sqlite3_stmt *row, void *context)
+{
+    ((struct backup_info *)context)->level_hold = sqlite3_column_int(row, 0) != 0;
+}
+
 enum store_result backup_file_open(const char *path, struct backup_file **ret, char *why,
                                    size_t why_bytes)
 {
@@ -173,6 +178,8 @@ enum store_result backup_file_open(const char *path, struct backup_file **ret, c
         backup_file_close(f);
         return unreadable(rc == SQLITE_OK ? SQLITE_CORRUPT : rc, "backup", why, why_bytes);
     }
+    /* Files up to 0.13.0 lack this column. */
+    (void)!database_ask(f->db, "SELECT level_hold FROM backup", take_hold, &f->info);
     *ret = f;
     return STORE_OK;
 }

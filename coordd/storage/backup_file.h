@@ -16,6 +16,7 @@ struct backup_info {
     uint64_t epoch, slot, revision;
     uint64_t time_ms; /* Unix time: that member's clock, or the state's own time */
     uint64_t records_count;
+    bool level_hold;    /* the feature level was on hold */
     bool is_plain;      /* downloaded from a Byzantine cell; `about` is empty */
     struct slice about; /* checkpoint_about.h; borrowed until the file is closed */
 };

@@ -26,7 +26,7 @@ static const char SCHEMA[] =
     "INSERT INTO seal VALUES (zeroblob(8));"
     "CREATE TABLE backup (cell TEXT, name TEXT, member INTEGER, level INTEGER, epoch INTEGER,"
     " slot INTEGER, revision INTEGER, time_ms INTEGER, time TEXT, records INTEGER,"
-    " encoding INTEGER, hash TEXT, list BLOB, about BLOB);"
+    " encoding INTEGER, hash TEXT, list BLOB, about BLOB, level_hold INTEGER);"
     "CREATE TABLE record (key BLOB PRIMARY KEY, value BLOB NOT NULL, checksum INTEGER NOT NULL);"
     "CREATE VIEW node (path, content) AS"
     " SELECT '/' || replace(CAST(substr(n.key, 3) AS TEXT), char(1), '/'),"
@@ -158,7 +158,7 @@ static int put_info(sqlite3 *db, const struct backup_info *info)
     int rc = sqlite3_prepare_v2(db,
                                 "INSERT INTO backup VALUES (lower(hex(?1)), ?2, ?3, ?4, ?5, ?6, ?7,"
                                 " ?8, strftime('%Y-%m-%dT%H:%M:%SZ', ?8 / 1000, 'unixepoch'), ?9,"
-                                " ?10, lower(hex(?11)), ?12, ?13)",
+                                " ?10, lower(hex(?11)), ?12, ?13, ?14)",
                                 -1, &put, NULL);
 
     if (rc != SQLITE_OK)
@@ -175,6 +175,7 @@ static int put_info(sqlite3 *db, const struct backup_info *info)
     bind_slice(put, 11, buffer_slice(&hash));
     bind_slice(put, 12, about.membership);
     bind_slice(put, 13, info->about);
+    sqlite3_bind_int(put, 14, info->level_hold);
     rc = database_run(put);
     sqlite3_finalize(put);
     buffer_release(&hash);

@@ -133,6 +133,57 @@ int positions_file_sync(const struct positions_file *f)
     return error;
 }
 
+/* Fills and syncs a new file. It gets the owner of the old one, which matters if root runs a server
+ * once. Returns 0 or an errno. */
+static int fill(struct positions_file *draft, int old_fd, struct slice table)
+{
+    struct stat old;
+    if (fstat(old_fd, &old) == 0)
+        (void)!fchown(draft->fd, old.st_uid, old.st_gid);
+    draft->stamp = stamp_of(draft->fd);
+    int error = positions_file_write(draft, table);
+    if (error != 0)
+        return error;
+    uint32_t io = pending_io_begin(IO_SYNC, 0);
+    error = fsync(draft->fd) == 0 ? 0 : errno;
+    pending_io_end(io);
+    return error;
+}
+
+static bool is_at(int fd, const char *path)
+{
+    struct stat own, named;
+    return fstat(fd, &own) == 0 && stat(path, &named) == 0 && own.st_dev == named.st_dev &&
+           own.st_ino == named.st_ino;
+}
+
+enum store_result positions_file_renew(struct positions_file *f, const char *directory,
+                                       struct slice table, char *why, size_t why_bytes)
+{
+    char path[STORE_PATH_BYTES], draft_path[STORE_PATH_BYTES];
+    struct positions_file draft = {.incarnation = f->incarnation};
+    if (directory_path(directory, POSITIONS_FILE, path, why, why_bytes) != STORE_OK ||
+        directory_path(directory, POSITIONS_DRAFT, draft_path, why, why_bytes) != STORE_OK)
+        return STORE_FAILED;
+    if (!is_at(f->fd, path)) {
+        store_say(why, why_bytes, "%.400s was deleted or replaced", path);
+        return STORE_FAILED;
+    }
+    (void)unlink(draft_path);
+    draft.fd = open(draft_path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    enum store_result r = draft.fd >= 0 && (errno = fill(&draft, f->fd, table)) == 0
+                              ? directory_rename(draft_path, path, why, why_bytes)
+                              : store_say_errno(why, why_bytes, "write", draft_path);
+    if (r != STORE_OK) {
+        positions_file_close(&draft);
+        (void)unlink(draft_path);
+        return r;
+    }
+    positions_file_close(f);
+    *f = draft;
+    return directory_sync(directory, why, why_bytes);
+}
+
 void positions_file_close(struct positions_file *f)
 {
     if (f->fd >= 0)

@@ -356,21 +356,25 @@ void store_durable(const struct store *s, struct replica_durable *ret)
     };
 }
 
-enum store_result store_expect(struct store *s, const uint8_t *cell, uint32_t self)
+enum store_result store_identity_expect(const struct store_identity *own, const uint8_t *cell,
+                                        uint32_t self, char *why, size_t why_bytes)
 {
     char is[2 * REPLICA_CELL_ID_BYTES + 1], wanted[2 * REPLICA_CELL_ID_BYTES + 1];
 
-    hex_encode(s->identity.cell, REPLICA_CELL_ID_BYTES, is);
-    if (cell != NULL && memcmp(cell, s->identity.cell, REPLICA_CELL_ID_BYTES) != 0) {
+    hex_encode(own->cell, REPLICA_CELL_ID_BYTES, is);
+    if (cell != NULL && memcmp(cell, own->cell, REPLICA_CELL_ID_BYTES) != 0) {
         hex_encode(cell, REPLICA_CELL_ID_BYTES, wanted);
-        store_say(s->database.why, sizeof s->database.why,
-                  "the directory belongs to cell %s, not %s", is, wanted);
+        store_say(why, why_bytes, "the directory belongs to cell %s, not %s", is, wanted);
         return STORE_MISMATCH;
     }
-    if (self != 0 && self != s->identity.self) {
-        store_say(s->database.why, sizeof s->database.why,
-                  "the directory belongs to member %u, not %u", s->identity.self, self);
+    if (self != 0 && self != own->self) {
+        store_say(why, why_bytes, "the directory belongs to member %u, not %u", own->self, self);
         return STORE_MISMATCH;
     }
     return STORE_OK;
+}
+
+enum store_result store_expect(struct store *s, const uint8_t *cell, uint32_t self)
+{
+    return store_identity_expect(&s->identity, cell, self, s->database.why, sizeof s->database.why);
 }

@@ -107,6 +107,10 @@ const char *store_why(const struct store *s);
 const struct store_identity *store_identity(const struct store *s);
 /* STORE_MISMATCH unless it is this member's directory of this cell. NULL, 0: any. */
 MUST_USE enum store_result store_expect(struct store *s, const uint8_t *cell, uint32_t self);
+/* The same for an identity from store_peek. */
+MUST_USE enum store_result store_identity_expect(const struct store_identity *own,
+                                                 const uint8_t *cell, uint32_t self, char *why,
+                                                 size_t why_bytes);
 /* ret->record is borrowed until the next commit. */
 void store_durable(const struct store *s, struct replica_durable *ret);
 /* The member record, decoded. Until a list is stored, its list holds the founders. */

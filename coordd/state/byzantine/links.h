@@ -22,7 +22,7 @@ enum {
     LINKS_ENDED_MAX = 16384,
     KEY_SET_BYTES_MAX = 4096,
     LINKS_LEVEL_FIRST = 4, /* the feature level of a state that names none */
-    LINKS_LEVEL_MAX = 7,   /* a state of a higher level is not loaded */
+    LINKS_LEVEL_MAX = 8,   /* a state of a higher level is not loaded */
 };
 
 /* The latest link of a session. Link ids rise. */
@@ -66,7 +66,7 @@ uint64_t state_links_floor(const struct state *s);
 const char *state_session_principal(const struct state *s, uint64_t session);
 
 /* Records `id` as the latest link of the session, which must exist and have a client. The link
- * counts as a renewal unless the session is being killed or has a revoked lock. */
+ * counts as a renewal unless the session is being killed or has not acknowledged a revoked lock. */
 void state_link_begin(struct state *s, uint64_t session, uint64_t id, const uint8_t *tag);
 void state_link_advance(struct state *s, uint64_t session);
 /* Marks the session's link, if it has one, as ended. Call it when the session has just ended. */

@@ -51,7 +51,8 @@ static enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
 
     if (!has_acls(s) && command_authorize(step) != ERR_OK)
         return ERR_PERMISSION;
-    if (c->revision != 0 && (old == NULL || old->revision != c->revision))
+    if ((c->revision != 0 && (old == NULL || old->revision != c->revision)) ||
+        (c->only_if_none && old != NULL))
         return step_refuse(step, ERR_BAD_GENERATION, "revision: the access list has changed");
     if (old == NULL && count == 0)
         return step_refuse(step, ERR_NO_NODE, "path: has no access list of its own");
@@ -66,6 +67,7 @@ static enum err command_set_acl(struct step *step, const Coord__V1__Acl *c)
         return ERR_QUOTA;
 
     uint64_t revision = step_revision(step);
+    versions_listing(s, path, old);
     if (count > 0) {
         ledger_touch(&s->ledger, &acl_put(s, path, entries, count, revision)->record);
     } else {
@@ -103,4 +105,4 @@ static void touch_acl(struct touching *t, const Coord__V1__Acl *c)
 
 COMMAND(set_acl, Acl, check_acl, may_set_acl, touch_acl, weigh_nothing, command_set_acl, 3,
         SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
-        AUDITED_AS_ADMIN);
+        AUDITED_AS_ADMIN, NOT_STAMPED);

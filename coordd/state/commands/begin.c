@@ -21,4 +21,4 @@ static enum err check_begin_cell(const Coord__V1__BeginCell *c, const struct che
 
 COMMAND(begin_cell, BeginCell, check_begin_cell, may_always, touch_nothing, weigh_nothing,
         command_begin_cell, 7, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

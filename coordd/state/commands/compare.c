@@ -41,4 +41,4 @@ static enum err check_compare(const Coord__V1__CompareStates *c, const struct ch
 
 COMMAND(compare_states, CompareStates, check_compare, may_always, touch_nothing, weigh_nothing,
         command_compare_states, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

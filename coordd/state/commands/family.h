@@ -16,7 +16,7 @@
  *
  * The remaining arguments are the fields of struct command_traits, in order. */
 #define COMMAND(field, Type, check, authorize, write_set, weight, apply, level, session, killed, \
-                full, queue, ends, rate, audit)                                                  \
+                full, queue, ends, rate, audit, stamped_from)                                    \
     static enum err erased_check_##field(const void *c, const struct checking *k)                \
     {                                                                                            \
         return check((const Coord__V1__##Type *)c, k);                                           \
@@ -38,9 +38,12 @@
         return apply(step, (const Coord__V1__##Type *)c);                                        \
     }                                                                                            \
     const struct command_kind command_kind_##field = {                                           \
-        erased_check_##field,     erased_authorize_##field,                                      \
-        erased_write_set_##field, erased_weight_##field,                                         \
-        erased_apply_##field,     {level, session, killed, full, queue, ends, rate, audit}};     \
+        erased_check_##field,                                                                    \
+        erased_authorize_##field,                                                                \
+        erased_write_set_##field,                                                                \
+        erased_weight_##field,                                                                   \
+        erased_apply_##field,                                                                    \
+        {level, session, killed, full, queue, ends, rate, audit, stamped_from}};                 \
     _Static_assert(_Generic(((Coord__V1__Command *)0)->field, Coord__V1__##Type * : 1),          \
                    "the type of " #field)
 

@@ -120,7 +120,7 @@ static enum err command_expire_kept(struct step *step, const Coord__V1__ExpireKe
 void command_break_kept(struct step *step, struct session *session)
 {
     step_audit_admin(step, session);
-    session->killed = true; /* so that its lock delay applies */
+    command_mark_killed(step, session); /* so that its lock delay applies */
     command_close_session(step, session, STATE_SESSION_ENDED);
 }
 
@@ -198,16 +198,16 @@ static uint64_t weigh_expire_kept(const struct weighing *w, const Coord__V1__Exp
 
 COMMAND(keep, Keep, check_keep, may_keep, touch_keep, weigh_nothing, command_keep, 3,
         SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(release_kept, ReleaseKept, check_release_kept, may_release_kept, touch_release_kept,
         weigh_nothing, command_release_kept, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED,
-        QUEUE_RESERVE, ENDS_NOTHING, RATE_EXEMPT, AUDITED_AS_WRITE);
+        QUEUE_RESERVE, ENDS_NOTHING, RATE_EXEMPT, AUDITED_AS_WRITE, 7);
 
 COMMAND(keep_clock, KeepClock, check_nothing, may_always, touch_nothing, weigh_nothing,
         command_keep_clock, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(expire_kept, ExpireKept, check_nothing, may_always, touch_expire_kept, weigh_expire_kept,
         command_expire_kept, 3, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, 7);

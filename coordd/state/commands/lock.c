@@ -92,7 +92,8 @@ static enum err judge_turn(struct step *step, const Coord__V1__Acquire *c, const
     if (c->permits != 0)
         return semaphore_judge(step, c, node);
     if (node != NULL && drains(step, c) && lock_has_permits_taken(step->state, node))
-        return step_refuse(step, ERR_LOCK_HELD, "path: a permit of its semaphore is held");
+        return step_refuse_for(step, ERR_LOCK_HELD, REASON_PERMIT_HELD,
+                               "path: a permit of its semaphore is held");
     if (node == NULL || lock_is_free_for(node, c->mode, stops(step, c), overtakes(step, c)))
         return ERR_OK;
     return judge_free(step, node);
@@ -149,8 +150,10 @@ static enum err command_acquire(struct step *step, const Coord__V1__Acquire *c)
 
     if (node == NULL)
         node = command_make_node(step, c->path, c->transient);
-    else if (c->transient && may_turn_transient(step, c->path, node))
+    else if (c->transient && may_turn_transient(step, c->path, node)) {
+        node_give_past(step->state, node);
         node_set_transient(step->state, node, true);
+    }
     struct claim_terms terms = {.handle = c->handle,
                                 .seq = step->command->seq,
                                 .mode = c->mode,
@@ -180,10 +183,14 @@ static bool value_ends_with(const struct step *step, const struct claim *claim)
             (claim->revoked && claim->resigns && claim->lock->node->transient));
 }
 
-static void end_claim(struct step *step, struct claim *claim)
+static void end_claim(struct step *step, struct claim *claim, bool clear_content)
 {
+    if (claim_is_held(claim))
+        versions_grant_ends(step->state, claim, step_revision(step));
     if (value_ends_with(step, claim))
         leader_clear_value(step->state, claim, step_revision(step));
+    else if (clear_content)
+        node_set_content(step->state, claim->lock->node, slice_of(NULL, 0), step_revision(step));
     CHECK(step->command->level < STATE_VALUES_END_LEVEL || !leader_has_value(claim)); /* LV1 */
     lock_leave(step->state, claim);
 }
@@ -192,9 +199,7 @@ static void give_back(struct step *step, struct claim *claim, bool clear_content
 {
     struct lock *lock = claim->lock;
     CHECK(claim_is_held(claim));
-    if (clear_content)
-        node_set_content(step->state, lock->node, slice_of(NULL, 0), step_revision(step));
-    end_claim(step, claim);
+    end_claim(step, claim, clear_content);
     command_settle_lock(step, lock, clear_content);
 }
 
@@ -233,13 +238,27 @@ static enum err command_cancel(struct step *step, const Coord__V1__Cancel *c)
     return ERR_OK;
 }
 
+static void begin_delay(struct step *step, const struct claim *claim)
+{
+    if (claim_is_held(claim) && claim->lock_delay_ms > 0)
+        lock_begin_delay(step->state, claim->lock, claim->lock_delay_ms, step_revision(step));
+}
+
+/* The lock of an ephemeral node has no delay, because only its owner can take it. */
+void command_expire_grant(struct step *step, struct claim *holder)
+{
+    if (holder->lock->node->ephemeral == NULL)
+        begin_delay(step, holder);
+    give_back(step, holder, false);
+}
+
 /* Takes a claim out; its lock is gathered in `left`, to be settled when all are. */
 static void leave(struct step *step, struct claim *claim, bool died, struct list *left)
 {
     struct lock *lock = claim->lock;
-    if (claim_is_held(claim) && died && claim->lock_delay_ms > 0)
-        lock_begin_delay(step->state, lock, claim->lock_delay_ms, step_revision(step));
-    end_claim(step, claim);
+    if (died)
+        begin_delay(step, claim);
+    end_claim(step, claim, false);
     if (list_empty(&lock->left))
         list_append(left, &lock->left);
 }
@@ -415,16 +434,16 @@ static uint64_t weigh_end_delay(const struct weighing *w, const Coord__V1__EndLo
 
 COMMAND(acquire, Acquire, check_acquire, may_acquire, touch_acquire, weigh_acquire, command_acquire,
         1, SESSION_REQUIRED, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(release, Release, check_release, may_always, touch_release, weigh_release, command_release,
         1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS, RATE_EXEMPT,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, 7);
 
 COMMAND(cancel, Cancel, check_cancel, may_always, touch_cancel, weigh_nothing, command_cancel, 1,
         SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE, ENDS_GRANTS, RATE_EXEMPT,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, 7);
 
 COMMAND(end_lock_delay, EndLockDelay, check_end_delay, may_always, touch_end_delay, weigh_end_delay,
         command_end_lock_delay, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

@@ -28,7 +28,7 @@ static enum err judge_place(struct step *step, const struct node *deepest, struc
     struct slice component;
     (void)path_next(&rest, &component);
     if (rest.length > 0 && !parents)
-        return step_refuse(step, ERR_NO_NODE, "path: no such parent");
+        return step_refuse_for(step, ERR_NO_NODE, REASON_NO_PARENT, "path: no such parent");
     return ERR_OK;
 }
 
@@ -65,6 +65,7 @@ static void make(struct step *step, struct node *deepest, const char *path, stru
         node = node_child(node, component);
         if (transient)
             node_set_transient(s, node, true);
+        versions_created(s, node);
         step->stat = step_event(step, STATE_EVENT_CREATED,
                                 slice_of(whole.data, whole.length - left.length), node);
     }
@@ -248,6 +249,7 @@ static enum err command_delete(struct step *step, const Coord__V1__Delete *c)
     if (e != ERR_OK)
         return e;
     if (own != NULL) {
+        versions_grant_ends(step->state, own, step_revision(step));
         lock_leave(step->state, own);
         lock_settled(step->state, node->lock);
     }
@@ -412,11 +414,12 @@ static uint64_t weigh_put(const struct weighing *w, const Coord__V1__Put *c)
 
 COMMAND(create, Create, check_create, may_create, touch_create, weigh_create, command_create, 1,
         SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(put, Put, check_put, may_put, touch_put, weigh_put, command_put, 1, SESSION_OPTIONAL,
-        KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL, ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE,
+        NOT_STAMPED);
 
 COMMAND(delete_, Delete, check_delete, may_delete, touch_delete, weigh_nothing, command_delete, 1,
         SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED,
-        AUDITED_AS_WRITE);
+        AUDITED_AS_WRITE, NOT_STAMPED);

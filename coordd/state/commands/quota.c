@@ -94,4 +94,4 @@ static enum err may_set_quota(struct step *step, const Coord__V1__Quota *c)
 
 COMMAND(set_quota, Quota, check_quota, may_set_quota, touch_nothing, weigh_nothing,
         command_set_quota, 3, SESSION_OPTIONAL, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN, NOT_STAMPED);

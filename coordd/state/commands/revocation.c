@@ -13,4 +13,4 @@ static enum err command_add_revocations(struct step *step, const Coord__V1__Revo
 
 COMMAND(add_revocations, RevocationList, check_nothing, may_always, touch_nothing, weigh_nothing,
         command_add_revocations, 4, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

@@ -211,24 +211,24 @@ static uint64_t weigh_expire(const struct weighing *w, const Coord__V1__ExpireSe
 
 COMMAND(open_session, OpenSession, check_open, may_always, touch_nothing, weigh_nothing,
         command_open_session, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(end_session, EndSession, check_nothing, may_always, touch_end_session, weigh_end_session,
         command_end_session, 1, SESSION_REQUIRED, KILLED_ALLOWED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_SESSION, RATE_EXEMPT, AUDITED_AS_WRITE);
+        ENDS_SESSION, RATE_EXEMPT, AUDITED_AS_WRITE, 7);
 
 COMMAND(expire_session, ExpireSession, check_expire, may_always, touch_expire, weigh_expire,
         command_expire_session, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_EXPIRED_SESSION, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_EXPIRED_SESSION, RATE_COUNTED, AUDITED_AS_WRITE, 7);
 
 COMMAND(begin_caching, BeginCaching, check_begin_caching, may_always, touch_nothing, weigh_nothing,
         command_begin_caching, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(drop_witness, DropWitness, check_drop_witness, may_always, touch_nothing, weigh_nothing,
         command_drop_witness, 4, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);
 
 COMMAND(hand_over, HandOver, check_hand_over, may_always, touch_nothing, weigh_nothing,
         command_hand_over, 1, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_RESERVE,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

@@ -205,4 +205,4 @@ static uint64_t weigh_transaction(const struct weighing *w, const Coord__V1__Tra
 
 COMMAND(transaction, Transaction, check_transaction, may_transact, touch_transaction,
         weigh_transaction, command_transaction, 1, SESSION_OPTIONAL, KILLED_REFUSED,
-        FULL_ONLY_DELETES, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED, AUDITED_AS_WRITE);
+        FULL_ONLY_DELETES, QUEUE_NORMAL, ENDS_GRANTS, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

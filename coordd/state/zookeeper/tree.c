@@ -292,12 +292,12 @@ static uint64_t weigh_reap(const struct weighing *w, const Coord__V1__ZooKeeperR
 
 COMMAND(zookeeper_init, ZooKeeperInit, check_init, may_init, touch_init, weigh_nothing,
         command_init, ZK_LEVEL, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN, NOT_STAMPED);
 
 COMMAND(zookeeper_import, ZooKeeperImport, check_import, may_import, touch_nothing, weigh_import,
         command_import, ZK_LEVEL, SESSION_OPTIONAL, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_ADMIN, NOT_STAMPED);
 
 COMMAND(zookeeper_reap, ZooKeeperReap, check_reap, may_always, touch_nothing, weigh_reap,
         command_reap, ZK_LEVEL, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_ALLOWED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, 7);

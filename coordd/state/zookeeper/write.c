@@ -368,4 +368,4 @@ static uint64_t weigh_write(const struct weighing *w, const Coord__V1__ZooKeeper
  * part, and the leader decides what a full cell takes. */
 COMMAND(zookeeper_write, ZooKeeperWrite, check_write, may_always, touch_nothing, weigh_write,
         command_write, ZK_LEVEL, SESSION_FORBIDDEN, KILLED_REFUSED, FULL_REFUSED, QUEUE_NORMAL,
-        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE);
+        ENDS_NOTHING, RATE_COUNTED, AUDITED_AS_WRITE, NOT_STAMPED);

@@ -1,8 +1,8 @@
-add_library(coord_state_lab STATIC lab.c lab_command.c script.c)
+add_library(coord_state_lab STATIC lab.c lab_command.c lab_past.c script.c)
 target_link_libraries(coord_state_lab PUBLIC coord_state PkgConfig::CUNIT PRIVATE coord_flags)
 
 foreach(module
-        apply cases changes check compare damaged epoch force history keep leader ledger line load lock node pages parts path read scan seen
+        answer apply cases changes check compare damaged epoch force history keep leader ledger line load lock node pages parts past past_model path read scan seen
         quota reports revocations semaphore sequencer session shared shares table text transaction transient write_set zookeeper)
     coord_test(test_state_${module} LIBS coord_state_lab)
 endforeach()

@@ -7,6 +7,7 @@
 #include "coordd/state/acl.h"
 #include "coordd/state/command_table.h"
 #include "coordd/state/epoch.h"
+#include "coordd/state/node.h"
 #include "tests/support/runner.h"
 #include "tests/unit/state/lab.h"
 
@@ -49,7 +50,8 @@ static int set_if(const char *path, const struct grant *grants, uint64_t revisio
     }
     list.path = (char *)path;
     list.entries = pointers;
-    list.revision = revision;
+    list.only_if_none = revision == UINT64_MAX;
+    list.revision = list.only_if_none ? 0 : revision;
     return run(0, COORD__V1__COMMAND__OP_SET_ACL, &list);
 }
 #define SET(by, path, ...) (as(by), set_if(path, (struct grant[]){__VA_ARGS__, {0}}, 0))
@@ -172,6 +174,29 @@ static int end_import(void)
     return run(0, COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT, &import);
 }
 
+static int acknowledge(void)
+{
+    Coord__V1__AcknowledgeRevoked acknowledgement = COORD__V1__ACKNOWLEDGE_REVOKED__INIT;
+    acknowledgement.handle = 1;
+    acknowledgement.generation = node_find(l->state, slice_of_string("/held"))->lock_generation;
+    TAKEN(lab_force(as(OPERATOR), 0, "/held"));
+    as("alice");
+    return run(ALICE, COORD__V1__COMMAND__OP_ACKNOWLEDGE_REVOKED, &acknowledgement);
+}
+
+static int set_history(void)
+{
+    Coord__V1__SetHistory limits = COORD__V1__SET_HISTORY__INIT;
+    return run(0, COORD__V1__COMMAND__OP_SET_HISTORY, &limits);
+}
+
+static int forget(const char *path)
+{
+    Coord__V1__Forget forgetting = COORD__V1__FORGET__INIT;
+    forgetting.path = (char *)path;
+    return run(0, COORD__V1__COMMAND__OP_FORGET, &forgetting);
+}
+
 static void assert_decision(const char *call, uint32_t right, uint32_t needed, int status)
 {
     bool denied = right < needed;
@@ -221,6 +246,9 @@ static void test_acl__every_command_needs_exactly_its_right(void)
         NEEDS(SET_ACL, ACL_ADMIN, set_if("/", NULL, 0));
         NEEDS(SET_QUOTA, ACL_ADMIN, quota("/free", ""));
         NEEDS(SET_QUOTA, ACL_ADMIN, quota("", "bob"));
+        NEEDS(ACKNOWLEDGE_REVOKED, ACL_NONE, acknowledge());
+        NEEDS(SET_HISTORY, ACL_ADMIN, set_history());
+        NEEDS(FORGET, ACL_WRITE, forget("/free"));
         NEEDS(ZOOKEEPER_INIT, ACL_ADMIN, make_tree());
         NEEDS(ZOOKEEPER_IMPORT, ACL_ADMIN, end_import());
     }
@@ -341,6 +369,8 @@ static void test_acl__a_bad_or_unchanged_list_changes_nothing(void)
     CU_ASSERT_EQUAL(SET(OPERATOR, "/a/", {"a", ACL_READ}), ERR_INVALID);
     CU_ASSERT_EQUAL(set_if("/a", NULL, 0), ERR_NO_NODE);
     CU_ASSERT_EQUAL(set_if("/", NULL, revision - 1), ERR_BAD_GENERATION);
+    CU_ASSERT_EQUAL(set_if("/", (struct grant[]){{"a", ACL_READ}, {0}}, UINT64_MAX),
+                    ERR_BAD_GENERATION);
     TAKEN(SET(OPERATOR, "/", {"alice", ACL_READ}));
     CU_ASSERT_EQUAL(state_revision(l->state), revision);
     TAKEN(set_if("/", NULL, revision));

@@ -65,6 +65,87 @@ static void test_force__a_holder_that_does_not_answer_loses_it_with_its_session(
     lab_release(&l);
 }
 
+static int acknowledge(struct lab *l, uint64_t session, uint64_t handle, uint64_t generation)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__AcknowledgeRevoked m = COORD__V1__ACKNOWLEDGE_REVOKED__INIT;
+    m.handle = handle;
+    m.generation = generation;
+    c.session = session;
+    c.seq = ++l->seq[session];
+    c.op_case = COORD__V1__COMMAND__OP_ACKNOWLEDGE_REVOKED;
+    c.acknowledge_revoked = &m;
+    return lab_run(l, &c);
+}
+
+static int expire_revoked(struct lab *l, uint64_t session, uint64_t handle, uint64_t generation)
+{
+    Coord__V1__Command c = COORD__V1__COMMAND__INIT;
+    Coord__V1__ExpireRevoked m = COORD__V1__EXPIRE_REVOKED__INIT;
+    m.session = session;
+    m.handle = handle;
+    m.generation = generation;
+    m.ballot = state_leader_ballot(l->state);
+    c.op_case = COORD__V1__COMMAND__OP_EXPIRE_REVOKED;
+    c.expire_revoked = &m;
+    return lab_run(l, &c);
+}
+
+static void test_force__only_an_acknowledged_grant_expires_alone(void)
+{
+    struct lab l;
+    set_up(&l);
+    CU_ASSERT_EQUAL(lab_create(&l, 0, "/m", ""), ERR_OK);
+    CU_ASSERT_EQUAL(lab_acquire(&l, 1, 8, "/m"), ERR_OK);
+    char *other = lab_sequencer(&l);
+    CU_ASSERT_EQUAL(lab_acquire(&l, 1, 7, "/l"), ERR_OK);
+    uint64_t generation = l.answer->granted->generation;
+    CU_ASSERT_EQUAL(lab_acquire(&l, 2, 1, "/l"), LAB_WAITS);
+    CU_ASSERT_EQUAL(acknowledge(&l, 1, 7, generation), ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(lab_force(&l, 0, "/l"), ERR_OK);
+    CU_ASSERT_EQUAL(expire_revoked(&l, 1, 7, generation), ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(acknowledge(&l, 1, 7, generation + 1), ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(acknowledge(&l, 2, 7, generation), ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(state_session_hold(l.state, 1), STATE_HOLD_REVOKED);
+
+    CU_ASSERT_EQUAL(acknowledge(&l, 1, 7, generation), ERR_OK);
+    CU_ASSERT_EQUAL(lab_notes(&l, 1, STATE_SESSION_ACKNOWLEDGED), 1);
+    CU_ASSERT_EQUAL(lab_notes(&l, 1, STATE_SESSION_RESTORED), 1);
+    CU_ASSERT_EQUAL(state_session_hold(l.state, 1), STATE_HOLD_NONE);
+    CU_ASSERT_EQUAL(acknowledge(&l, 1, 7, generation), ERR_OK);
+    CU_ASSERT_EQUAL(l.out.sessions_count, 0); /* no second timer */
+    struct state *loaded = lab_reload(l.state);
+    CU_ASSERT_TRUE(lab_same_hash(l.state, loaded));
+    CU_ASSERT_TRUE(state_is_acknowledged(loaded, 1, 7, generation));
+    CU_ASSERT_EQUAL(state_session_hold(loaded, 1), STATE_HOLD_NONE);
+    state_free(loaded);
+
+    CU_ASSERT_EQUAL(expire_revoked(&l, 1, 7, generation + 1), ERR_NOT_HELD);
+    CU_ASSERT_EQUAL(expire_revoked(&l, 1, 7, generation), ERR_OK);
+    CU_ASSERT_EQUAL(lab_answered(&l, 2, l.seq[2] - 1), ERR_OK);
+    CU_ASSERT_EQUAL(lab_check(&l, other), ERR_OK);
+    CU_ASSERT_EQUAL(lab_release_lock(&l, 1, 7, "/l"), ERR_NOT_HELD);
+    free(other);
+    lab_release(&l);
+}
+
+static void test_force__an_expired_grant_has_its_lock_delay(void)
+{
+    struct lab l;
+    set_up(&l);
+    CU_ASSERT_EQUAL(
+        lab_acquire_as(&l, 1, 7, "/l", COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE, true, 5000), ERR_OK);
+    uint64_t generation = l.answer->granted->generation;
+    CU_ASSERT_EQUAL(lab_acquire(&l, 2, 1, "/l"), LAB_WAITS);
+    CU_ASSERT_EQUAL(lab_force(&l, 0, "/l"), ERR_OK);
+    CU_ASSERT_EQUAL(acknowledge(&l, 1, 7, generation), ERR_OK);
+    CU_ASSERT_EQUAL(expire_revoked(&l, 1, 7, generation), ERR_OK);
+    CU_ASSERT_EQUAL(lab_answered(&l, 2, l.seq[2]), LAB_WAITS);
+    CU_ASSERT_EQUAL(lab_end_first_delay(&l, "/l", 5000), ERR_OK);
+    CU_ASSERT_EQUAL(lab_answered(&l, 2, l.seq[2]), ERR_OK);
+    lab_release(&l);
+}
+
 static void test_force__all_who_share_are_asked_and_all_must_let_go(void)
 {
     struct lab l;
@@ -349,6 +430,8 @@ int main(int argc, char **argv)
     static const struct test_case cases[] = {
         TEST(test_force__a_lock_passes_on_when_its_holder_has_let_go),
         TEST(test_force__a_holder_that_does_not_answer_loses_it_with_its_session),
+        TEST(test_force__only_an_acknowledged_grant_expires_alone),
+        TEST(test_force__an_expired_grant_has_its_lock_delay),
         TEST(test_force__all_who_share_are_asked_and_all_must_let_go),
         TEST(test_force__says_what_it_cannot_take),
         TEST(test_force__opening_again_tells_that_something_was_taken),

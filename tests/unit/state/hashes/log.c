@@ -90,6 +90,20 @@ static void play_batch(struct log_run *run, struct replay *r, struct script *s)
         apply(run, r, ENTRY_LEADER, slice_of(NULL, 0));
 }
 
+/* The first command of a cell from `coordd init`. */
+static void begin_cell(struct log_run *run, struct replay *r, struct script *s, uint32_t wait_ms)
+{
+    Coord__V1__BeginCell begin = COORD__V1__BEGIN_CELL__INIT;
+    Coord__V1__Command command = COORD__V1__COMMAND__INIT, *commands[] = {&command};
+    begin.wait_ms = wait_ms;
+    command.op_case = COORD__V1__COMMAND__OP_BEGIN_CELL;
+    command.begin_cell = &begin;
+    struct buffer batch = lab_batch(s->time_ms, commands, 1);
+    apply(run, r, ENTRY_BATCH, buffer_slice(&batch));
+    buffer_release(&batch);
+    count_successes(run, &r->out, commands);
+}
+
 void log_play(struct log_run *run)
 {
     struct replay r;
@@ -98,9 +112,12 @@ void log_play(struct log_run *run)
     replay_init(&r);
     script_init(&s, 1000 * run->seed + run->level);
     s.locks_make_nodes = run->level >= 5;
+    s.uses_level_7 = run->level >= 7;
     if (run->level >= 5 && run->seed % BYZANTINE_EVERY == 0)
         apply(run, &r, ENTRY_BYZANTINE, slice_of(&(uint8_t){(uint8_t)run->level}, 1));
     apply(run, &r, ENTRY_LEADER, slice_of(NULL, 0));
+    if (run->level >= 7 && run->seed % 2 == 1)
+        begin_cell(run, &r, &s, run->seed % 4 == 1 ? 0 : LIMIT_SESSION_TTL_MIN_MS);
     for (int i = 0; i < BATCHES; i++)
         play_batch(run, &r, &s);
     run->digest = r.digest;
