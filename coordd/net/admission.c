@@ -91,7 +91,7 @@ static bool name_local_user(const struct admission *a, int fd, struct connection
 static bool authenticate(const struct admission *a, int fd, struct connection *c, struct verdict *v)
 {
     if (c->kind == CONNECTION_TLS) {
-        const char *error = tls_check_peer(a->tls, c->socket, v->who);
+        const char *error = tls_check_peer(a->tls, c->socket, v->who, &v->reason);
         if (error != NULL)
             (void)snprintf(v->text, sizeof v->text, "your certificate %s", error);
         return error == NULL;
@@ -152,7 +152,8 @@ void admission_note_dates(struct connection *c, const STACK_OF(X509) * chain)
 struct verdict admission_decide(const struct admission *a, int fd, bool local,
                                 struct tls_socket *socket)
 {
-    struct verdict v = {.kind = VERDICT_UNAUTHENTICATED, .who = "anonymous"};
+    struct verdict v = {
+        .kind = VERDICT_UNAUTHENTICATED, .who = "anonymous", .reason = REASON_OTHER};
     struct connection c = {.kind = local ? CONNECTION_LOCAL : CONNECTION_PLAIN,
                            .has_share = a->tls != NULL,
                            .principal = v.who,
@@ -177,6 +178,7 @@ struct verdict admission_decide(const struct admission *a, int fd, bool local,
         v.kind = VERDICT_NO_FILES;
     } else if (limited && !c.reserved && is_one_too_many(a, fd, &c, &v)) {
         v.kind = VERDICT_FULL;
+        v.reason = REASON_TOO_MANY_CONNECTIONS;
     } else {
         v.kind = VERDICT_ADMITTED;
         c.unfinished = unfinished_new();
@@ -191,7 +193,8 @@ struct verdict admission_decide_forwarded(const struct admission *a,
                                           const struct connection *carrier,
                                           const STACK_OF(X509) * chain, bool *ret_has_share)
 {
-    struct verdict v = {.kind = VERDICT_UNAUTHENTICATED, .who = "anonymous"};
+    struct verdict v = {
+        .kind = VERDICT_UNAUTHENTICATED, .who = "anonymous", .reason = REASON_OTHER};
     bool secure = carrier->kind == CONNECTION_TLS, member = false;
     if (secure ? !tls_peer_is_member(a->tls, carrier->socket, 0)
                : tls_mode(a->tls) == TLS_REQUIRE) {
@@ -204,6 +207,7 @@ struct verdict admission_decide_forwarded(const struct admission *a,
         (void)snprintf(v.text, sizeof v.text, "your certificate %s", error);
     } else if (!member && exceeds_quota(a, &v)) {
         v.kind = VERDICT_FULL;
+        v.reason = REASON_TOO_MANY_CONNECTIONS;
     } else {
         v.kind = VERDICT_ADMITTED;
         *ret_has_share = a->tls != NULL && !member;

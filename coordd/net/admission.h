@@ -9,6 +9,7 @@
 #include "coordd/net/rejection.h"
 #include "coordd/net/shim/connection.h"
 #include "coordd/net/tls.h"
+#include "libcoord/base/reasons.h"
 
 #define ADMISSION_WANTS_TLS "this cell wants TLS: set COORD_TLS"
 
@@ -42,6 +43,7 @@ struct verdict {
     enum { VERDICT_ADMITTED, VERDICT_UNAUTHENTICATED, VERDICT_FULL, VERDICT_NO_FILES } kind;
     char who[TLS_NAME_BYTES];
     char text[REJECTION_TEXT_BYTES_MAX + 1]; /* if unauthenticated or full */
+    enum reason reason;                      /* goes with `text` */
 };
 
 /* Decides whether to admit a connection that has sent the preface, or finished its handshake on

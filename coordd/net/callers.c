@@ -159,7 +159,7 @@ static void settle(struct callers *all, struct caller *c)
         c->state = CALLER_REJECTED;
         c->rejection = rejection_new(v.kind == VERDICT_FULL ? GRPC_STATUS_RESOURCE_EXHAUSTED
                                                             : GRPC_STATUS_UNAUTHENTICATED,
-                                     v.text);
+                                     v.reason, v.text);
         watch(all, c, EPOLLIN);
     }
 }

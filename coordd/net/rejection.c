@@ -9,18 +9,19 @@
 enum { STREAM_BYTES = 4, PING_BYTES = 8 };
 
 struct rejection {
-    char status[sizeof "16"], text[REJECTION_TEXT_BYTES_MAX + 1];
+    char status[sizeof "16"], reason[sizeof "4294967295"], text[REJECTION_TEXT_BYTES_MAX + 1];
     size_t preface_bytes, frame_bytes;                    /* received so far */
     uint8_t frame[HTTP2_FRAME_HEADER_BYTES + PING_BYTES]; /* the rest is not kept */
 };
 
 static const uint8_t no_stream[STREAM_BYTES];
 
-struct rejection *rejection_new(int grpc_status, const char *text)
+struct rejection *rejection_new(int grpc_status, enum reason reason, const char *text)
 {
     struct rejection *r = check_calloc(1, sizeof *r);
     CHECK(grpc_status > 0 && grpc_status <= 16);
     (void)snprintf(r->status, sizeof r->status, "%d", grpc_status);
+    (void)snprintf(r->reason, sizeof r->reason, "%u", (unsigned)reason);
     (void)snprintf(r->text, sizeof r->text, "%s", text);
     return r;
 }
@@ -54,6 +55,7 @@ static void put_status(const struct rejection *r, struct buffer *out)
     put_field(&fields, "content-type", "application/grpc");
     put_field(&fields, "grpc-status", r->status);
     put_field(&fields, "grpc-message", r->text);
+    put_field(&fields, TRAILER_REASON, r->reason);
     put_frame(out, FRAME_HEADERS, FLAG_END_STREAM | FLAG_END_HEADERS, r->frame + AT_STREAM,
               buffer_slice(&fields));
     buffer_release(&fields);

@@ -291,7 +291,7 @@ struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts)
 }
 
 const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
-                           char principal[TLS_NAME_BYTES])
+                           char principal[TLS_NAME_BYTES], enum reason *reason)
 {
     const SSL *ssl = tls_socket_ssl(s);
     const X509 *cert = SSL_get0_peer_certificate(ssl);
@@ -304,9 +304,11 @@ const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
     if (SSL_get_verify_result(ssl) != X509_V_OK)
         return tls_error_text(SSL_get_verify_result(ssl));
     tls_lists_see_chain(t->lists, SSL_get0_verified_chain(ssl));
+    if (is_peer_revoked(t, ssl))
+        return tls_error_text(X509_V_ERR_CERT_REVOKED);
     if (error == NULL && is_peer_unadmitted(t, ssl))
-        error = tls_admitted_refusal(t->admitted);
-    return is_peer_revoked(t, ssl) ? tls_error_text(X509_V_ERR_CERT_REVOKED) : error;
+        error = tls_admitted_refusal(t->admitted, reason);
+    return error;
 }
 
 void tls_recheck_peer(struct tls *t, struct tls_socket *s)

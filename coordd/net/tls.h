@@ -4,6 +4,7 @@
 
 #include "coordd/daemon/tls_names.h"
 #include "coordd/net/tls_lists.h"
+#include "libcoord/base/reasons.h"
 
 enum tls_mode { TLS_OFF, TLS_ALLOW, TLS_REQUIRE };
 
@@ -62,9 +63,9 @@ bool tls_ends_soon(struct tls *t);
 struct tls_socket *tls_begin(struct tls *t, int fd, bool accepts);
 /* Checks the peer's certificate after the handshake. Returns NULL, or an error such as "is
  * revoked". `principal` is set in both cases; with an error it may be empty, and is only a
- * claim. */
+ * claim. *reason is changed if the error has a number of its own. */
 const char *tls_check_peer(struct tls *t, const struct tls_socket *s,
-                           char principal[TLS_NAME_BYTES]);
+                           char principal[TLS_NAME_BYTES], enum reason *reason);
 /* Cuts the connection if its peer was revoked or lost its admission after tls_check_peer. Call this
  * after connection_add. */
 void tls_recheck_peer(struct tls *t, struct tls_socket *s);

@@ -189,8 +189,8 @@ static struct buffer read_entries(struct tls_admitted *a)
         parse_file(a, file, &entries);
     else if (is_missing(a))
         (void)snprintf(a->why, sizeof a->why,
-                       "%.240s: No such file, but this member has had one; put it back, or write "
-                       "the line `" EVERYBODY "` into it",
+                       "%.240s: No such file, but this member has had one, or was restored; put it "
+                       "back, or write the line `" EVERYBODY "` into it",
                        a->path);
     BIO_free(file);
     if (a->why[0] == '\0' && entries.length > 0)
@@ -332,8 +332,9 @@ bool tls_admitted_has(struct tls_admitted *a, const X509 *cert)
     return found;
 }
 
-const char *tls_admitted_refusal(const struct tls_admitted *a)
+const char *tls_admitted_refusal(const struct tls_admitted *a, enum reason *ret_reason)
 {
+    *ret_reason = a->is_unusable ? REASON_ADMISSIONS_UNUSABLE : REASON_NOT_ADMITTED;
     if (a->is_unusable)
         return "is not admitted: this member cannot use its admitted.txt, and its log says why";
     return "is not admitted: this member's admitted.txt has no line with its role, name and key";

@@ -14,6 +14,8 @@
 #include <openssl/types.h>
 #include <stdbool.h>
 
+#include "libcoord/base/reasons.h"
+
 struct tls_admitted;
 
 /* Creates the set, which admits everybody until a reload finds the file. `dir` is borrowed. */
@@ -25,7 +27,7 @@ void tls_admitted_free(struct tls_admitted *a);
 bool tls_admitted_has(struct tls_admitted *a, const X509 *cert);
 /* Returns why a certificate is not admitted, as the end of a sentence about it. Any thread may call
  * it. */
-const char *tls_admitted_refusal(const struct tls_admitted *a);
+const char *tls_admitted_refusal(const struct tls_admitted *a, enum reason *ret_reason);
 
 /* ---- for one thread at a time ---- */
 

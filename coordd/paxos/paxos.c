@@ -312,8 +312,9 @@ void paxos_step(struct paxos *p, const struct paxos_event *e, struct paxos_effec
         reconfigure_propose(p, e->members, out);
         break;
     case PAXOS_EVENT_RAISE:
-        record_raise(p, p->config.level, out);
-        hello_release(p, out);
+        record_raise(p, e->level != 0 ? e->level : p->config.level, out);
+        if (e->level == 0)
+            hello_release(p, out);
         break;
     case PAXOS_EVENT_HOLD:
         hello_hold(p, p->record.level, out);

@@ -1,6 +1,8 @@
 /* rollback.c - see rollback.h. */
 #include "coordd/paxos/rollback.h"
 
+#include <string.h>
+
 #include "coordd/paxos/core.h"
 
 enum { ROW_BYTES = 24 };
@@ -25,6 +27,13 @@ static bool decode(struct slice bytes, struct rollback_table *table, uint32_t *r
     }
     *ret_hold = r.left == 0 ? 0 : reader_u32(&r);
     return reader_done(&r) && bytes.length > ROW_BYTES && verdict <= ROLLBACK_OUTDATED;
+}
+
+void rollback_put_hold(struct buffer *table, uint32_t level)
+{
+    buffer_put_u8(table, ROLLBACK_CURRENT);
+    memset(buffer_extend(table, ROW_BYTES), 0, ROW_BYTES);
+    buffer_put_u32(table, level);
 }
 
 bool rollback_names_peer(struct slice bytes, uint64_t own_incarnation)

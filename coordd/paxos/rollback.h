@@ -72,5 +72,7 @@ struct rollback {
 
 /* Returns whether a saved table has a row of another member. */
 bool rollback_names_peer(struct slice bytes, uint64_t own_incarnation);
+/* Appends a table that knows no position, and holds this feature level. */
+void rollback_put_hold(struct buffer *table, uint32_t level);
 
 #endif

@@ -135,9 +135,14 @@ grpc_channel *rpc_plain_channel(const char *target)
     return channel;
 }
 
+/* Nothing arrives on a new distant link for a round trip, so core pings. That ping can take a
+ * second round trip, and the timeout would then break each new link. */
 static grpc_channel *socket_channel(int fd, int ping_ms, int timeout_ms)
 {
     struct args args;
+    struct trip_progress trip;
+    if (trip_read_progress(fd, &trip))
+        timeout_ms += (int)(trip.round_trip_us / 1000);
     fill_dialled(ping_ms, timeout_ms, trip_is_long(fd), &args);
     grpc_channel_credentials *insecure = grpc_insecure_credentials_create();
     grpc_channel *channel = grpc_channel_create_from_fd("member", fd, insecure, &args.args);

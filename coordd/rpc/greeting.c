@@ -5,7 +5,6 @@
  *   coord-seat         the speaker's seat, decimal; absent: its id
  *   coord-incarnation  of the speaker's data directory, 16 hexadecimal digits
  *   coord-epoch        decimal; absent: 1. From a client: the highest that it has seen
- *   coord-forwarding   always present; 0.12.0 forwards calls only to a speaker that sends it
  *   coord-target       whom the dialler thinks it reached, decimal
  *
  * Until it has founded the cell, the dialler adds what `coordd init` was given:
@@ -92,7 +91,6 @@ void greeting_init(struct greeting *g, const struct rpc *rpc, uint32_t target)
     hex_encode(rpc->cell, sizeof rpc->cell, cell);
     add(g, "coord-cell", cell);
     greeting_add_number(g, "coord-member", rpc->self);
-    add(g, "coord-forwarding", "1");
     greeting_add_number(g, "coord-seat", cell_seat(&rpc->members, rpc->self));
     (void)snprintf(number, sizeof number, "%016" PRIx64, rpc->incarnation);
     add(g, "coord-incarnation", number);
@@ -172,8 +170,8 @@ static bool is_cell(const char *text)
     return strspn(text, "0123456789abcdef") == CELL_TEXT_BYTES - 1;
 }
 
-bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metadata, char *why,
-                         size_t why_bytes)
+bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metadata,
+                         enum reason *ret_reason, char *why, size_t why_bytes)
 {
     char ours[CELL_TEXT_BYTES];
     bool member = false, wrong = false;
@@ -185,6 +183,7 @@ bool rpc_greeting_allows(const struct rpc *rpc, const grpc_metadata_array *metad
     }
     if (member || (!wrong && member_epoch(metadata) <= rpc->members.epoch))
         return true;
+    *ret_reason = wrong ? REASON_OTHER_CELL : REASON_OUTDATED;
     if (wrong)
         (void)snprintf(why, why_bytes, "wrong cell: this server belongs to cell %s", ours);
     else

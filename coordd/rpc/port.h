@@ -12,6 +12,7 @@
 #include "coordd/net/net.h"
 #include "coordd/net/tls.h"
 #include "libcoord/base/err.h"
+#include "libcoord/base/reasons.h"
 
 enum { PORT_CELLS_MAX = 32 };
 
@@ -60,6 +61,7 @@ void port_cell_hide(struct port_cell *cell, bool is_hidden);
 void port_set_default(struct port *port, const char *name);
 /* Sets the text with which the cell's calls are refused, as UNAVAILABLE, while it has no rpc. */
 void port_cell_explain(struct port_cell *cell, const char *text);
+void port_cell_explain_for(struct port_cell *cell, enum reason reason, const char *text);
 /* Like port_cell_explain, but for a cell that has failed or was stopped. A peer that dials a link
  * to it treats it like a process that has ended. */
 void port_cell_set_down(struct port_cell *cell, const char *reason);

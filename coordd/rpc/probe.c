@@ -10,7 +10,9 @@
 
 #include "coord/v1/coord.pb-c.h"
 #include "coordd/rpc/call.h"
+#include "coordd/rpc/rpc.h"
 #include "coordd/rpc/tls_dial.h"
+#include "libcoord/base/units.h"
 
 struct exchange {
     const char *cell_name, *cell_id; /* borrowed; the id counts first. Both NULL: the first cell */
@@ -21,6 +23,10 @@ struct exchange {
     uint32_t member;           /* whose certificate must answer; 0: any member's */
     Coord__V1__Answer *answer; /* owned; NULL: see `error` */
     bool connected, unauthenticated, wrong_cell;
+    bool is_silent;     /* an address has accepted a connection, and let the time run out */
+    bool tells_silence; /* set `is_silent` without TLS too, which costs a connection */
+    bool is_unavailable;
+    enum reason reason; /* of a refusal */
     char error[PROBE_TEXT_BYTES];
 };
 
@@ -42,6 +48,7 @@ static grpc_channel *open_channel(const struct address *address, struct exchange
             tls_dial_end(tls_dial_begin(x->tls, address, x->member, NULL, NULL));
         (void)snprintf(x->error, sizeof x->error, "%s", r.why);
         x->unauthenticated = r.outcome == TLS_DIAL_UNTRUSTED;
+        x->is_silent |= r.outcome == TLS_DIAL_UNREACHABLE && r.was_accepted;
         if (r.outcome != TLS_DIAL_NO_TLS || tls_mode(x->tls) == TLS_REQUIRE)
             return r.channel;
     }
@@ -52,9 +59,19 @@ static grpc_channel *open_channel(const struct address *address, struct exchange
     return rpc_plain_channel(target);
 }
 
-/* Takes the channel over. */
-static void exchange_on(grpc_channel *channel, struct exchange *x)
+/* gRPC does not tell a frozen server from a machine that is off. */
+static bool accepts(const struct address *address)
 {
+    struct tls_dial_result r = tls_dial_end(tls_dial_begin(NULL, address, 0, NULL, NULL));
+    if (r.channel != NULL)
+        grpc_channel_destroy(r.channel);
+    return r.was_accepted;
+}
+
+/* Takes the channel over. */
+static void exchange_on(grpc_channel *channel, const struct address *address, struct exchange *x)
+{
+    const int64_t begun_ns = rpc_now_ns();
     grpc_completion_queue *queue = grpc_completion_queue_create_for_next(NULL);
     struct rpc_call c = {.method = "/coord.v1.Coord/Execute",
                          .cell_key = x->cell_id != NULL ? "coord-cell" : "coord-cell-name",
@@ -70,8 +87,13 @@ static void exchange_on(grpc_channel *channel, struct exchange *x)
     x->connected = !rpc_failure_of(x->error).unconnected;
     x->wrong_cell = c.status == GRPC_STATUS_FAILED_PRECONDITION;
     x->unauthenticated = c.status == GRPC_STATUS_UNAUTHENTICATED;
+    x->is_unavailable = c.status == GRPC_STATUS_UNAVAILABLE && x->connected;
+    x->reason = rpc_reason_of(&c.trailing);
     rpc_call_release(&c);
     rpc_queue_destroy(queue);
+    /* A ping that is not answered ends the call before its deadline. */
+    bool has_waited = x->answer == NULL && rpc_now_ns() - begun_ns >= ms_to_ns(RPC_PEER_TIMEOUT_MS);
+    x->is_silent |= x->tells_silence && has_waited && !x->unauthenticated && accepts(address);
 }
 
 static void exchange_at(const struct address *address, struct exchange *x)
@@ -83,7 +105,7 @@ static void exchange_at(const struct address *address, struct exchange *x)
     grpc_init();
     grpc_channel *channel = open_channel(address, x);
     if (channel != NULL)
-        exchange_on(channel, x);
+        exchange_on(channel, address, x);
     grpc_shutdown();
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
@@ -169,6 +191,21 @@ bool probe_is_led(const char *address, bool awaits_level, uint32_t timeout_ms)
     return is_led;
 }
 
+/* Returns whether the refusal of `asked` can mean that the cell is down. One without a number can,
+ * if it came from a server and not from a proxy. A server rejects a name that no cell can have. */
+static bool may_be_down(const char *address, const struct exchange *asked)
+{
+    if (asked->reason != REASON_UNSAID || !asked->is_unavailable)
+        return asked->reason == REASON_CELL_DOWN;
+    struct exchange x = {.cell_name = "/",
+                         .request = asked->request,
+                         .timeout_ms = asked->timeout_ms,
+                         .tls = asked->tls};
+    exchange(address, &x);
+    coord__v1__answer__free_unpacked(x.answer, NULL);
+    return x.wrong_cell;
+}
+
 /* Asks any cell that is up. If there is none, the refusal of the first call decides. */
 static bool is_listed_at(const char *address, const uint8_t *cell, const struct exchange *asked)
 {
@@ -177,7 +214,7 @@ static bool is_listed_at(const char *address, const uint8_t *cell, const struct 
                          .timeout_ms = asked->timeout_ms,
                          .tls = asked->tls};
     exchange(address, &x);
-    bool listed = x.answer == NULL && strstr(asked->error, CELL_DOWN_TEXT) != NULL;
+    bool listed = x.answer == NULL && may_be_down(address, asked);
     if (x.answer != NULL && x.answer->body_case == COORD__V1__ANSWER__BODY_CELLS) {
         for (size_t i = 0; i < x.answer->cells->n_cells; i++) {
             const Coord__V1__ServedCell *row = x.answer->cells->cells[i];
@@ -193,12 +230,16 @@ static bool is_listed_at(const char *address, const uint8_t *cell, const struct 
 static enum probe_sharing ask_for_leader(const char *address, const struct exchange *asked)
 {
     enum { FITNESS_WITHOUT_LEADER = 1 }; /* see MemberStatus */
-    struct exchange x = {
-        .cell_id = asked->cell_id, .timeout_ms = asked->timeout_ms, .tls = asked->tls};
+    struct exchange x = {.cell_id = asked->cell_id,
+                         .timeout_ms = asked->timeout_ms,
+                         .tls = asked->tls,
+                         .tells_silence = true};
     const Coord__V1__MemberStatus *m = ask_status(address, &x);
     bool is_led = m != NULL && m->leader != 0 && m->fitness != FITNESS_WITHOUT_LEADER;
     bool is_denied = x.answer != NULL && x.answer->status == COORD__V1__STATUS__PERMISSION;
     coord__v1__answer__free_unpacked(x.answer, NULL);
+    if (m == NULL && x.is_silent)
+        return PROBE_SILENT;
     return is_led ? PROBE_LED : is_denied ? PROBE_UNTRUSTED : PROBE_NOT_SEEN;
 }
 
@@ -210,7 +251,8 @@ enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_
     struct exchange x = {.cell_id = id,
                          .request = COORD__V1__EXECUTE_REQUEST__INIT,
                          .timeout_ms = timeout_ms,
-                         .tls = tls};
+                         .tls = tls,
+                         .tells_silence = true};
     hex_encode(cell, REPLICA_CELL_ID_BYTES, id);
     x.request.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_CELLS;
     x.request.cells = &list;
@@ -223,6 +265,8 @@ enum probe_sharing probe_shares(const char *address, const uint8_t cell[REPLICA_
         return shares ? PROBE_SHARES : PROBE_UNTRUSTED;
     if (is_open)
         return ask_for_leader(address, &x);
+    if (x.is_silent)
+        return PROBE_SILENT;
     return is_listed_at(address, cell, &x) ? PROBE_KEEPS : PROBE_NOT_SEEN;
 }
 

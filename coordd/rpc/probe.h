@@ -27,7 +27,8 @@ enum probe_sharing {
     PROBE_SHARES,
     PROBE_LED, /* it is the only cell there, and has a leader */
     PROBE_KEEPS /* it is stopped or down */,
-    PROBE_UNTRUSTED
+    PROBE_UNTRUSTED,
+    PROBE_SILENT /* it accepts a connection, but does not answer in time */
 };
 
 /* Does the server run a member of this cell beside other cells, or with a leader? `tls` may be

@@ -103,7 +103,7 @@ void rpc_hurry_stream(struct rpc *rpc, uint64_t stream);
 /* What was queued leaves first, except for messages that wait in a crowd for their turn.
  * STREAM_CLOSED follows as an event. */
 void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status,
-                      const char *text);
+                      enum reason reason, const char *text);
 /* Dropped if no link stands. The same blob sent to several peers in a row is
  * copied once. */
 void rpc_send_peer(struct rpc *rpc, uint32_t peer, struct blob *bytes);

@@ -102,6 +102,7 @@ static const struct client_method *find_method(grpc_slice name, bool of_second_h
         {"/coord.v1.Coord/KeepAlive", "/coord.v1.Forwarded/KeepAlive", REPLICA_STREAM_KEEPALIVE},
         {"/coord.v1.Coord/Execute", "/coord.v1.Forwarded/Execute", REPLICA_STREAM_EXECUTE},
         {"/coord.v1.Coord/ExecuteAt", "/coord.v1.Forwarded/Execute", REPLICA_STREAM_EXECUTE},
+        {"/coord.v1.Coord/StaleReads", "/coord.v1.Forwarded/StaleReads", REPLICA_STREAM_STALE},
         {"/coord.v1.Relay/ZooKeeper", "/coord.v1.Forwarded/ZooKeeper", REPLICA_STREAM_ZOOKEEPER},
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
@@ -115,8 +116,9 @@ static void dispatch_method(struct accept *a, struct rpc *rpc, const struct conn
 {
     char why[RPC_WHY_BYTES];
     const struct client_method *method;
-    if (!rpc_greeting_allows(rpc, &a->metadata, why, sizeof why))
-        rpc_refuse_call(rpc, a->call, GRPC_STATUS_FAILED_PRECONDITION, why);
+    enum reason reason;
+    if (!rpc_greeting_allows(rpc, &a->metadata, &reason, why, sizeof why))
+        port_refuse_for(rpc->port, a->call, GRPC_STATUS_FAILED_PRECONDITION, reason, why);
     else if ((method = find_method(a->details.method, false)) != NULL)
         forward_accept(rpc, a->call, method, &a->metadata, from);
     else if ((method = find_method(a->details.method, true)) != NULL)

@@ -7,15 +7,15 @@
 /* While others wait, a turn takes no further large message once it has this much. */
 enum { TURN_ENOUGH_BYTES = 128 * 1024 };
 
-/* Only a session's stream takes turns, because its KeepAlives show that the server lives. A call
- * without a session would take the server for silent. A relay's stream has the pings of all its
- * clients. A Byzantine cell's client needs four members' answers at the same time. */
+/* Only a session's stream and one of stale reads take turns, because their clients can ask whether
+ * the server lives. A single call would take the server for silent. A relay's stream has the pings
+ * of all its clients. A Byzantine cell's client needs four members' answers at the same time. */
 void stream_turns_init(struct stream_turns *t, struct rpc *rpc, enum replica_stream_kind kind,
                        const struct connection *from)
 {
     const struct connection *c = from->kind == CONNECTION_FORWARDED ? origin_carrier(from) : from;
-    bool takes_turns =
-        kind == REPLICA_STREAM_SESSION && !tls_is_byzantine(rpc->port->admission.tls);
+    bool takes_turns = (kind == REPLICA_STREAM_SESSION || kind == REPLICA_STREAM_STALE) &&
+                       !tls_is_byzantine(rpc->port->admission.tls);
 
     *t = (struct stream_turns){.rpc = rpc, .connection = takes_turns ? c : NULL};
     outbox_init(&t->outbox);

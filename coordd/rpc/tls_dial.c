@@ -106,7 +106,8 @@ static void refuse_member(struct tls_dial *d, const char *name)
 static void check_peer(struct tls_dial *d)
 {
     char name[TLS_NAME_BYTES];
-    const char *problem = tls_check_peer(d->tls, d->socket, name);
+    enum reason unused;
+    const char *problem = tls_check_peer(d->tls, d->socket, name, &unused);
     if (problem != NULL)
         (void)fail(d, TLS_DIAL_UNTRUSTED, "the peer's certificate ", problem);
     else if (!tls_peer_is_member(d->tls, d->socket, d->member))
@@ -124,7 +125,8 @@ static void *run(void *dial)
 {
     struct tls_dial *d = dial;
     d->result.outcome = TLS_DIAL_CONNECTED; /* unless a step fails */
-    if (finish_connect(d) && d->tls != NULL && shake_hands(d))
+    d->result.was_accepted = finish_connect(d);
+    if (d->result.was_accepted && d->tls != NULL && shake_hands(d))
         check_peer(d);
     announce(d);
     return NULL;

@@ -23,6 +23,7 @@ struct tls_dial_result {
     enum tls_dial_outcome outcome;
     grpc_channel *channel;               /* owned; NULL unless connected */
     const struct connection *connection; /* held with the channel of a carrier */
+    bool was_accepted;                   /* the TCP connection was made */
     bool secure;                         /* connected with TLS */
     uint8_t key[TLS_KEY_BYTES];          /* of the peer, if secure */
     char why[TLS_WHY_BYTES];

@@ -5,6 +5,7 @@
 #include "coordd/rpc/internal.h"
 #include "libcoord/base/avl.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/principal.h"
 
 enum {
     UNREAD_CALLS_MAX = 128,   /* for each cell and kind of caller; further calls are refused */
@@ -40,20 +41,12 @@ static void take_request(struct rpc_tag *tag, bool ok)
         service->handler(service->context, &request, &answer))
         port_answer_call(port, u->call, buffer_slice(&answer));
     else
-        port_refuse_call(port, u->call, GRPC_STATUS_UNAVAILABLE, u->cell->why);
+        port_refuse_for(port, u->call, GRPC_STATUS_UNAVAILABLE, u->cell->reason, u->cell->why);
     port->calls_out--;
     u->cell->unread_counts[u->of_operator]--;
     buffer_release(&answer);
     grpc_byte_buffer_destroy(u->message);
     free(u);
-}
-
-static uint32_t seat_of(const struct connection *from)
-{
-    const size_t length = strlen("member:");
-    return strncmp(from->principal, "member:", length) == 0
-               ? (uint32_t)strtoul(from->principal + length, NULL, 10)
-               : 0;
 }
 
 static bool is_operator(const struct port *port, const struct connection *from)
@@ -70,12 +63,13 @@ bool unary_answer(struct port_cell *cell, grpc_call *call, enum unary_method met
         cell->unread_counts[of_operator] == UNREAD_CALLS_MAX)
         return false;
     struct unread *u = check_malloc(sizeof *u);
-    *u = (struct unread){.tag = {.done = take_request, .of_client = !of_operator},
-                         .cell = cell,
-                         .call = call,
-                         .method = method,
-                         .of_operator = of_operator,
-                         .seat = seat_of(from)};
+    *u = (struct unread){
+        .tag = {.done = take_request, .of_client = !of_operator},
+        .cell = cell,
+        .call = call,
+        .method = method,
+        .of_operator = of_operator,
+        .seat = who_is_member(slice_of_string(from->principal)) ? who_seat(from->principal) : 0};
     cell->unread_counts[of_operator]++;
     cell->port->calls_out++;
     rpc_start_batch(

@@ -77,6 +77,12 @@ bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t se
         return access_denies(sv, s, seq, "list", read->list->path, ACL_READ);
     case COORD__V1__READ__OP_HISTORY:
         return access_denies(sv, s, seq, "history", read->history->path, ACL_READ);
+    case COORD__V1__READ__OP_CHANGES:
+        return read->changes->subtree
+                   ? denies_subtree(sv, s, seq, "changes", read->changes->path)
+                   : access_denies(sv, s, seq, "changes", read->changes->path, ACL_READ);
+    case COORD__V1__READ__OP_PAST:
+        return access_denies(sv, s, seq, "past", read->past->path, ACL_READ);
     case COORD__V1__READ__OP_LOCKS:
         return denies_subtree(sv, s, seq, "locks", read->locks->path);
     case COORD__V1__READ__OP_ACL:
@@ -84,6 +90,7 @@ bool access_denies_read(struct service *sv, struct client_stream *s, uint64_t se
     case COORD__V1__READ__OP_QUOTA:
         return denies_quota(sv, s, seq, read->quota);
     case COORD__V1__READ__OP_CHECK:
+    case COORD__V1__READ__OP_HISTORY_LIMITS:
     case COORD__V1__READ__OP_SESSIONS:
         return false;
     default: /* a kind of read without its own rule needs an admin */

@@ -66,6 +66,14 @@ static void put_acl(struct buffer *entry, const Coord__V1__Acl *list)
                          list->entries[i]->who);
 }
 
+static void put_history_limits(struct buffer *entry, const Coord__V1__SetHistory *limits)
+{
+    if (limits->new_days_case == COORD__V1__SET_HISTORY__NEW_DAYS_DAYS)
+        audit_entry_number(entry, "days", limits->days);
+    if (limits->new_bytes_case == COORD__V1__SET_HISTORY__NEW_BYTES_BYTES)
+        audit_entry_number(entry, "bytes", limits->bytes);
+}
+
 /* Returns the audit class of an action. An action that a client can repeat at will without an
  * admin's right counts as a write, so that it cannot displace an admin's entries. */
 static enum audit_class class_of_action(const struct state_audit *applied)
@@ -94,6 +102,8 @@ static void report_action(struct service *sv, const struct state_audit *applied,
         put_acl(&entry, c->set_acl);
     if (c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA)
         put_quota(&entry, c->set_quota);
+    if (c->op_case == COORD__V1__COMMAND__OP_SET_HISTORY)
+        put_history_limits(&entry, c->set_history);
     if (c->op_case == COORD__V1__COMMAND__OP_KEEP)
         audit_entry_text(&entry, "note", c->keep->note);
     audit_entry_end(&entry, class_of_action(applied), sv->out);
@@ -170,4 +180,16 @@ void audit_admin(struct service *sv, const char *who, const Coord__V1__Admin *re
     for (unsigned i = 0; i < op.arguments->descriptor->n_fields; i++)
         put_argument(&entry, op.arguments, &op.arguments->descriptor->fields[i]);
     audit_entry_end(&entry, AUDIT_CLASS_ADMIN, sv->out);
+}
+
+void audit_changes(struct service *sv, const struct state_output *said)
+{
+    for (uint32_t i = 0, first = 0; i < said->audits_count; i++) {
+        if (said->audits[i].command != said->audits[first].command)
+            first = i;
+        if (said->audits[i].kind == STATE_AUDIT_DENIED || i - first >= AUDIT_COPIES_MAX)
+            continue;
+        audit_applied(sv, &said->audits[i]);
+        budget_spend(&sv->budget, WORK_SEND);
+    }
 }

@@ -9,7 +9,7 @@
 #include "libcoord/base/check.h"
 
 struct blocked {
-    uint64_t released; /* the handle, if it is a Release; else 0 */
+    uint64_t released; /* as leases_released_by returns it */
     struct list place;
     uint64_t seq, origin; /* as of requests_enter */
     uint64_t number;      /* in its stream */
@@ -24,8 +24,7 @@ static struct blocked *blocked_new(const Coord__V1__Command *command)
     struct blocked *h = check_calloc(1, sizeof *h + length);
 
     h->length = length;
-    if (command->op_case == COORD__V1__COMMAND__OP_RELEASE)
-        h->released = command->release->handle;
+    h->released = leases_released_by(command);
     coord__v1__command__pack(command, h->bytes);
     list_init(&h->place);
     return h;

@@ -3,18 +3,26 @@
  * By default a quorum must answer a round that began after the request arrived. A read or an attach
  * starts such a round. A renewal takes the next one that goes out anyway, at the latest a
  * heartbeat. With trusts_clocks, the leader's lease is enough. The round 0 stands for that.
+ * The later reads of a command name the term that was confirmed for it, and need no round.
  *
  * Invariant CF1: unless confirm_by_lease holds, no answer about the present rests on the lease. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
+#include "coordd/service/wire.h"
 #include "libcoord/base/check.h"
 
 enum { GATHER_MS_MAX = 2 };
+enum { ANSWER_CONFIRMED_TERM = 41 }; /* a field of proto/coord/v1/command.proto */
 
 bool confirm_by_lease(const struct service *sv)
 {
     return sv->config->trusts_clocks || sv->link_host != NULL ||
            (!sv->config->distrusts_clocks && status_leads_alone(sv));
+}
+
+uint32_t confirm_trip_ms(const struct service *sv)
+{
+    return (uint32_t)(status_distance_ns(sv) / NS_PER_MS);
 }
 
 /* While one is under way, all that come share the next. */
@@ -57,6 +65,33 @@ bool confirm_is_done(const struct service *sv, uint64_t round)
         return status_round_answered(sv, round);
     CHECK(!sv->leading || confirm_by_lease(sv)); /* CF1 */
     return status_lease_valid(sv);
+}
+
+/* A lease needs no round anyway. A Byzantine cell counts as one, so its answers stay equal. */
+static bool shares_rounds(const struct service *sv, const Coord__V1__Read *read)
+{
+    return read->confirmation != NULL && read->freshness == COORD__V1__FRESHNESS__LEASE &&
+           !read->cache && !confirm_by_lease(sv);
+}
+
+/* Contact is not needed for CF2. It sends a command away from a leader that is cut off. */
+bool confirm_is_shown(const struct service *sv, const Coord__V1__Request *q)
+{
+    const Coord__V1__Confirmation *shown = NULL;
+
+    if (q->kind_case == COORD__V1__REQUEST__KIND_READ && shares_rounds(sv, q->read))
+        shown = q->read->confirmation;
+    else if (q->kind_case == COORD__V1__REQUEST__KIND_WATCH && !confirm_by_lease(sv))
+        shown = q->watch->confirmation;
+    if (shown == NULL || !status_in_contact(sv))
+        return false;
+    return shown->term == sv->leading_ballot && shown->revision <= state_revision(sv->state);
+}
+
+void confirm_put_term(const struct service *sv, const Coord__V1__Read *read, struct buffer *answer)
+{
+    if (shares_rounds(sv, read))
+        wire_put_varint(answer, ANSWER_CONFIRMED_TERM, sv->leading_ballot);
 }
 
 static bool is_open(const struct service *sv, uint64_t round)

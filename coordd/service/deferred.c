@@ -44,10 +44,13 @@ static size_t *bytes_of(struct client_stream *s, enum deferred_kind kind)
 
 void deferred_review(struct service *sv, struct client_stream *s)
 {
-    if (s->deferred_count == 0 && s->due_count == 0 && (s->missed_count == 0 || s->lagging))
+    bool is_stale = s->kind == REPLICA_STREAM_STALE;
+
+    if ((s->deferred_count == 0 && s->due_count == 0 && (s->missed_count == 0 || s->lagging)) ||
+        (is_stale && s->lagging))
         list_remove(&s->waiting);
     else if (list_empty(&s->waiting))
-        list_append(&sv->waiting, &s->waiting);
+        list_append(is_stale ? &sv->stale_waiting : &sv->waiting, &s->waiting);
 }
 
 /* What the stream waits for is over in a later step, and no event will say so. */
@@ -146,16 +149,19 @@ static void take(struct service *sv, struct client_stream *s, struct deferred *p
         deferred_review(sv, s);
 }
 
+struct deferred *deferred_take_first(struct service *sv, struct client_stream *s)
+{
+    struct deferred *p = container_of(s->deferred.next, struct deferred, place);
+
+    take(sv, s, p);
+    return p;
+}
+
 void deferred_drop_all(struct service *sv, struct client_stream *s)
 {
-    struct list *at;
-
-    while ((at = list_first(&s->deferred)) != NULL) {
-        struct deferred *p = container_of(at, struct deferred, place);
-
+    while (!list_empty(&s->deferred)) {
         budget_spend(&sv->budget, WORK_LOOK);
-        take(sv, s, p);
-        free(p);
+        free(deferred_take_first(sv, s));
     }
 }
 

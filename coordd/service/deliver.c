@@ -78,6 +78,8 @@ static void session_changed(struct service *sv, const struct state_session_note 
     switch (note->change) {
     case STATE_SESSION_OPENED:
     case STATE_SESSION_RESTORED:
+    case STATE_SESSION_ACKNOWLEDGED:
+    case STATE_SESSION_LOCK_EXPIRED:
         break;
     case STATE_SESSION_KILLED: /* its next KeepAlive is answered with it */
         zookeeper_session_lost(sv, note->session);
@@ -136,7 +138,7 @@ static bool deliver_events(struct service *sv)
 {
     struct delivery *d = &sv->delivery;
 
-    if (sv->watched.count == 0 && !d->ends_sessions) {
+    if (sv->watched.count == 0 && !d->may_begin_delays) {
         d->next = d->said->events_count;
         d->name_length = 0;
     }
@@ -148,7 +150,7 @@ static bool deliver_events(struct service *sv)
             return false;
         }
         /* A session that expires, or ends after it was killed, may start delays. */
-        if (d->ends_sessions &&
+        if (d->may_begin_delays &&
             (event->kind == STATE_EVENT_LOCK_FREE || event->kind == STATE_EVENT_LOCK_HELD))
             delays_look(sv, event->path);
     }
@@ -171,8 +173,8 @@ static bool deliver_answers(struct service *sv, const struct batch *batch)
 
 static bool deliver_notes(struct service *sv)
 {
-    static const char *const text[] = {"opened", "ended",   "expired",
-                                       "killed", "revoked", "restored"};
+    static const char *const text[] = {"opened",  "ended",    "expired",      "killed",
+                                       "revoked", "restored", "acknowledged", "lock-expired"};
     struct delivery *d = &sv->delivery;
 
     for (; d->next < d->said->sessions_count; d->next++) {
@@ -248,9 +250,12 @@ void service_applied(struct service *sv, uint64_t slot, const struct state_outpu
 
         if (note->change == STATE_SESSION_OPENED)
             leases_opened(sv, note->session, note->ttl_ms);
+        if (note->change == STATE_SESSION_ACKNOWLEDGED)
+            revoked_start(sv, note->session, note->handle, note->generation);
         sv->activity.sessions_expired += note->change == STATE_SESSION_EXPIRED;
-        d->ends_sessions |=
-            note->change == STATE_SESSION_EXPIRED || note->change == STATE_SESSION_ENDED;
+        d->may_begin_delays |= note->change == STATE_SESSION_EXPIRED ||
+                               note->change == STATE_SESSION_ENDED ||
+                               note->change == STATE_SESSION_LOCK_EXPIRED;
     }
     for (uint32_t i = 0; i < said->audits_count; i++)
         meters_change |= changes_meters(&said->audits[i]);

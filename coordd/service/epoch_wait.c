@@ -51,21 +51,42 @@ uint64_t epoch_wait_left_ms(struct service *sv)
     return left_ms;
 }
 
-uint32_t epoch_wait_covered_ttl_ms(const struct service *sv, uint32_t ttl_ms)
+uint32_t epoch_wait_covered_ms(const struct service *sv)
 {
     const struct transport_status *t = sv->config->transport;
-    uint32_t most_ms = t != NULL ? t->epoch.ttl_ms_max : 0;
 
-    return most_ms != 0 && ttl_ms > most_ms && ttl_ms <= LIMIT_SESSION_TTL_MAX_MS ? most_ms
-                                                                                  : ttl_ms;
+    return t != NULL && t->epoch.ttl_ms_max != 0 ? t->epoch.ttl_ms_max : UINT32_MAX;
+}
+
+/* A holder that outlives its cell counts as dead when its lease ends, and its delay begins then. */
+enum err epoch_wait_check_delay(const struct service *sv, const Coord__V1__Command *command,
+                                char *why, size_t why_bytes)
+{
+    const struct lease *l;
+
+    if (command->op_case != COORD__V1__COMMAND__OP_ACQUIRE || command->acquire->lock_delay_ms == 0)
+        return ERR_OK;
+    l = leases_find(sv, command->session);
+    if (l == NULL || l->ttl_ms + command->acquire->lock_delay_ms <= epoch_wait_covered_ms(sv))
+        return ERR_OK;
+    bool can_fit = l->ttl_ms + command->acquire->lock_delay_ms <= LIMIT_SESSION_TTL_MAX_MS;
+    (void)snprintf(
+        why, why_bytes,
+        "the lock delay (%u ms) plus the granted lease (%u ms) exceeds the %u ms that this cell "
+        "waits after losing its data; shorten them, %s",
+        command->acquire->lock_delay_ms, l->ttl_ms, epoch_wait_covered_ms(sv),
+        can_fit ? "or raise the servers' setting `wait`" : "because no `wait` can exceed 60 s");
+    return ERR_INVALID;
 }
 
 bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
 {
     uint64_t left_ms = epoch_wait_left_ms(sv);
+    bool awaits_seats = cell_awaited_seats(status_members(sv)) != 0;
+    enum reason reason = awaits_seats || left_ms != 0 ? REASON_EPOCH_WAITS : REASON_OTHER;
     char why[128];
 
-    if (cell_awaited_seats(status_members(sv)) != 0)
+    if (awaits_seats)
         (void)snprintf(why, sizeof why, EPOCH_WAITS " until all its seats have joined");
     else if (left_ms != 0)
         (void)snprintf(why, sizeof why,
@@ -81,8 +102,8 @@ bool epoch_wait_refuses(struct service *sv, struct client_stream *s)
     if (why[0] == '\0')
         return false;
     if (s->kind == REPLICA_STREAM_EXECUTE)
-        streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, why);
+        streams_refuse_for(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, reason, why);
     else
-        streams_end(sv, s, STREAM_STATUS_UNAVAILABLE, why);
+        streams_end_for(sv, s, STREAM_STATUS_UNAVAILABLE, reason, why);
     return true;
 }

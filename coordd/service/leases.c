@@ -68,6 +68,22 @@ int64_t leases_clock_reaches(const struct service *sv, int64_t clock_ns)
     return stands ? NEVER_NS : leases_stretch_ns(sv, clock_ns) + sv->stalled_ns;
 }
 
+/* A holder has half of its lease for a change of leader: a third has passed when it renews, and its
+ * work is stopped in the last sixth. With T as the round trip to a majority, the cell pauses for up
+ * to 12 T (tests/bench/faults). The lost renewal and the next take 2 T, and the client's search as
+ * much. Half a second goes to heartbeats and the pauses of that search. */
+enum { FAIL_OVER_TRIPS = 16, FAIL_OVER_MS = 550 };
+
+uint32_t leases_granted_ttl_ms(const struct service *sv, uint32_t ttl_ms)
+{
+    int64_t least_ms = 2 * (FAIL_OVER_MS + FAIL_OVER_TRIPS * (int64_t)confirm_trip_ms(sv));
+    int64_t most_ms = ns_min(epoch_wait_covered_ms(sv), LIMIT_SESSION_TTL_MAX_MS);
+
+    if (ttl_ms < LIMIT_SESSION_TTL_MIN_MS || ttl_ms > LIMIT_SESSION_TTL_MAX_MS)
+        return ttl_ms;
+    return (uint32_t)ns_min(ns_max(ttl_ms, least_ms), most_ms);
+}
+
 AVL_BY_NUMBER(by_session, struct lease, by_session, session)
 
 static int by_deadline(const void *key, const struct avl_node *node)
@@ -87,7 +103,7 @@ struct lease *leases_find(const struct service *sv, uint64_t session)
 
 static void set_deadline(struct service *sv, struct lease *l)
 {
-    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(l->ttl_ms);
+    l->deadline_ns = l->promised_ns = leases_clock_ns(sv) + ms_to_ns(l->ttl_ms);
     avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
 }
 
@@ -112,7 +128,14 @@ void leases_renew(struct service *sv, struct lease *l)
     l->extended = false;
 }
 
-/* KeepAlives renew nothing until that Release is applied, and the wait is not the holder's fault.
+uint64_t leases_released_by(const Coord__V1__Command *command)
+{
+    if (command->op_case == COORD__V1__COMMAND__OP_ACKNOWLEDGE_REVOKED)
+        return command->acknowledge_revoked->handle;
+    return command->op_case == COORD__V1__COMMAND__OP_RELEASE ? command->release->handle : 0;
+}
+
+/* KeepAlives renew nothing until that command is applied, and the wait is not the holder's fault.
  * The client is not told, so its belief does not grow. */
 void leases_on_release(struct service *sv, uint64_t session, uint64_t handle)
 {
@@ -170,7 +193,7 @@ void leases_ended(struct service *sv, uint64_t session)
 static void set_left(struct service *sv, struct lease *l, uint32_t left_ms)
 {
     avl_remove(&sv->deadlines, &l->by_deadline);
-    l->deadline_ns = leases_clock_ns(sv) + ms_to_ns(left_ms);
+    l->deadline_ns = l->promised_ns = leases_clock_ns(sv) + ms_to_ns(left_ms);
     avl_insert(&sv->deadlines, &l->by_deadline, l, by_deadline);
 }
 
@@ -229,7 +252,7 @@ void leases_expire(struct service *sv, struct lease *l)
 {
     avl_remove(&sv->deadlines, &l->by_deadline);
     l->expiring = true;
-    requests_expire(sv, l->session);
+    requests_expire(sv, l);
 }
 
 void leases_tick(struct service *sv)

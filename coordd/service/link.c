@@ -35,6 +35,7 @@ void link_serve(struct service *sv, bool refuses)
     for (struct state_session n = {0}; state_session_next(sv->state, n.session, &n);) {
         leases_opened(sv, n.session, n.ttl_ms);
         leases_find(sv, n.session)->refuses = refuses;
+        revoked_begin(sv, n.session);
     }
     sv->term = TERM_RUNS;
     sv->leading = true;
@@ -116,8 +117,7 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
     if (c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_INIT ||
         c->op_case == COORD__V1__COMMAND__OP_ZOOKEEPER_IMPORT)
         return "a Byzantine cell does not serve ZooKeeper's protocol";
-    /* All servers must give the same answer, so this text stays. The library tells the user the
-     * real cause. */
+    /* All servers must give the same answer, so this text stays. */
     if (level_needed(c) > status_members(sv)->level)
         return "op: has an unknown field";
     for (size_t i = 0; c->op_case == COORD__V1__COMMAND__OP_SET_QUOTA && i < c->set_quota->n_limits;
@@ -130,6 +130,13 @@ static const char *unsupported(const struct service *sv, const Coord__V1__Comman
             return "a Byzantine cell has no quotas on rate, watches and memory";
     }
     return NULL;
+}
+
+/* Below level 8, some servers may not know the requests of that level. All must give the same
+ * answer, so these requests count as unknown. */
+static bool is_too_new(const struct service *sv, bool needs_level)
+{
+    return needs_level && status_members(sv)->level < LEVEL_REVOCATION;
 }
 
 /* True if the write is new and may grow the state. A write that an earlier link has already brought
@@ -148,6 +155,7 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
     struct client_stream *s = live(sv, id);
     char error[WHY_BYTES_MAX] = "";
     const char *why = error;
+    enum reason reason = REASON_OTHER;
     enum err e = ERR_INVALID;
 
     command->seq = q->seq;
@@ -156,7 +164,9 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
     command->answered_below = m->answered_below;
     if (q->seq == 0) {
         why = "seq: must be at least 1 in a write";
-    } else if (!command_of_write(command, q->write)) {
+    } else if (!command_of_write(command, q->write) ||
+               is_too_new(sv, command_traits(command)->level >= LEVEL_REVOCATION)) {
+        reason = REASON_UNKNOWN_REQUEST;
         why = "write: has no kind";
     } else if (unsupported(sv, command) != NULL) {
         e = ERR_UNSUPPORTED;
@@ -179,7 +189,7 @@ bool link_write(struct service *sv, uint64_t id, const Coord__V1__SessionRequest
     if (s != NULL && e == ERR_OK && activity_is_due(&sv->activity))
         activity_sample(sv, s, &command->base, command->op_case);
     if (s != NULL && e != ERR_OK)
-        streams_answer_status(sv, s, q->seq, false, (Coord__V1__Status)e, why);
+        streams_refuse_for(sv, s, q->seq, false, (Coord__V1__Status)e, reason, why);
     return e == ERR_OK;
 }
 
@@ -197,8 +207,10 @@ void link_look(struct service *sv, uint64_t id, const Coord__V1__Request *q)
         return;
     if (q->kind_case == COORD__V1__REQUEST__KIND__NOT_SET)
         link_fail(sv, id, "request: has no kind");
-    else if (reads && q->read->op_case == COORD__V1__READ__OP__NOT_SET)
-        streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__INVALID, "read: has no kind");
+    else if (reads && (q->read->op_case == COORD__V1__READ__OP__NOT_SET ||
+                       is_too_new(sv, level_is_of_history(q->read))))
+        streams_refuse_for(sv, s, q->seq, true, COORD__V1__STATUS__INVALID, REASON_UNKNOWN_REQUEST,
+                           "read: has no kind");
     else if (reads && q->read->op_case == COORD__V1__READ__OP_STATUS)
         streams_answer_status(sv, s, q->seq, true, COORD__V1__STATUS__UNSUPPORTED,
                               "status: in a Byzantine cell, ask each server with Execute");
@@ -360,8 +372,9 @@ bool link_timer_is_over(struct service *sv, const Coord__V1__Command *command)
 
     if (command->op_case == COORD__V1__COMMAND__OP_EXPIRE_SESSION) {
         leases_find(sv, command->expire_session->session)->refuses = true;
-    } else if (!state_delay_at(sv->state, slice_of_string(end->path), &delay) ||
-               delay.instance != end->instance || delay.generation != end->generation) {
+    } else if (command->op_case == COORD__V1__COMMAND__OP_END_LOCK_DELAY &&
+               (!state_delay_at(sv->state, slice_of_string(end->path), &delay) ||
+                delay.instance != end->instance || delay.generation != end->generation)) {
         delays_queued(sv, command);
         return true;
     }

@@ -27,8 +27,8 @@ struct link_host {
     void (*view)(void *context, struct replica_view *ret);
     /* Returns the replica's status, which is borrowed until the next call. */
     Coord__V1__ByzantineStatus *(*status)(void *context);
-    /* Reports that the timer of an ExpireSession or EndLockDelay has run out. It is called again
-     * about every LEASE_SLACK_MS, until the timer restarts or the session or delay is gone. */
+    /* Reports that the timer of an ExpireSession, ExpireRevoked or EndLockDelay has run out. It is
+     * called again about every LEASE_SLACK_MS, until the timer restarts or its subject is gone. */
     void (*over)(void *context, const Coord__V1__Command *command);
 };
 

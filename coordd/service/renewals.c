@@ -3,8 +3,8 @@
  * On a session's stream, they do not queue behind deferred reads. */
 #include "coordd/service/inner.h"
 
-/* A session that is being killed, or has a revoked lock, gets no renewal. So its lease runs out at
- * the client even if the client ignores the revocation. */
+/* A session that is being killed, or has not acknowledged a revoked lock, gets no renewal. So its
+ * lease runs out at the client even if the client ignores the revocation. */
 Coord__V1__Status renewals_renew(struct service *sv, struct lease *l)
 {
     switch (state_session_hold(sv->state, l->session)) {

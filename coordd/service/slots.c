@@ -4,6 +4,7 @@
  * other request waits for its slot. */
 #include "coordd/service/inner.h"
 #include "coordd/service/status_paxos.h"
+#include "coordd/state/past/versions.h"
 #include "libcoord/base/check.h"
 
 enum {
@@ -110,8 +111,33 @@ static bool has_too_much_under_way(const struct service *sv)
            status_applied(sv) < status_chosen(sv);
 }
 
+/* Returns the budget with which the next batch starts the history, or 0. */
+static uint64_t first_history_bytes(const struct service *sv)
+{
+    if (state_has_history(sv->state) || status_members(sv)->level < LEVEL_HISTORY)
+        return 0;
+    return sv->config->is_guest ? VERSIONS_GUEST_BUDGET_BYTES : VERSIONS_BUDGET_BYTES;
+}
+
+/* Only a batch removes entries from the history, so an idle leader queues an empty one. */
+static void keep_history_in_limits(struct service *sv, uint64_t wall_ms)
+{
+    if (sv->leading && status_outstanding(sv) == 0 &&
+        state_history_wants_batch(sv->state, wall_ms, status_short_of_space(sv)) &&
+        !sv->handing_over && status_can_propose(sv) && !has_too_much_under_way(sv) &&
+        timers_may_fire(sv)) {
+        budget_spend(&sv->budget, sv->budget.turn);
+        batch_queue_reserve(&sv->queue);
+    }
+}
+
 struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
 {
+    uint64_t time_ms = wall_ms < 0 ? 0 : (uint64_t)wall_ms;
+
+    if (sv->queue.count == 0)
+        keep_history_in_limits(sv, time_ms);
+
     const struct batch *first = batch_queue_first(&sv->queue);
     struct batch *batch;
     struct blob *value;
@@ -124,7 +150,8 @@ struct blob *service_take_batch(struct service *sv, int64_t wall_ms)
         return NULL;
     }
     batch = batch_queue_take(&sv->queue);
-    value = batch_value(batch, wall_ms < 0 ? 0 : (uint64_t)wall_ms);
+    value = batch_value(batch, time_ms, first_history_bytes(sv),
+                        state_has_history(sv->state) && status_short_of_space(sv));
     if (batch->commands_count == 0) { /* a reserved slot, which has no results to deliver */
         batch_free(batch);
         return value;

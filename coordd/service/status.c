@@ -66,6 +66,7 @@ void service_view(const struct service *sv, struct service_health health, int64_
     ret->lease_until_ns = paxos_lease_until(sv->paxos);
     ret->has_admitted = sv->has_admitted;
     ret->awaits_root_list = root_list_is_awaited(sv);
+    ret->level_hold = paxos_level_on_hold(sv->paxos);
     ret->cell_open = paxos_open(sv->paxos);
     ret->led = ret->serving || (ret->cell_open && paxos_follows(sv->paxos, now_ns));
     ret->fitness = ret->quarantined ? FITNESS_NO_STATE : paxos_fitness(sv->paxos, now_ns);

@@ -23,6 +23,11 @@ static inline bool status_in_contact(const struct service *sv)
     return sv->leading && paxos_in_contact(sv->paxos, sv->now_ns);
 }
 
+static inline enum fitness status_fitness(const struct service *sv)
+{
+    return paxos_fitness(sv->paxos, sv->now_ns);
+}
+
 static inline int64_t status_lease_round_at(const struct service *sv)
 {
     return paxos_lease_round_at(sv->paxos);

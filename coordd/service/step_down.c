@@ -25,7 +25,8 @@ static bool refuses_heir(struct service *sv, struct client_stream *s, uint32_t h
     if (why == NULL)
         return false;
     snprintf(message, sizeof message, "to: member %u cannot take over: %s", heir, why);
-    streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, message);
+    streams_refuse_for(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, REASON_NO_SUCCESSOR,
+                       message);
     return true;
 }
 
@@ -41,16 +42,14 @@ static bool refuses(struct service *sv, struct client_stream *s, uint32_t heir)
     return heir != 0 && refuses_heir(sv, s, heir);
 }
 
-/* Refuses the StepDown request and returns true if the election would wait for disks. The text
- * begins with "to:", because the library takes UNAVAILABLE with another text for a lost
- * majority. */
+/* Refuses the StepDown request and returns true if the election would wait for disks. */
 static bool refuses_for_disks(struct service *sv, struct client_stream *s)
 {
     if (!status_election_would_wait(sv))
         return false;
-    streams_answer_status(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE,
-                          "to: no member can take over: the election would wait for slow or full "
-                          "disks, and holders could lose their locks");
+    streams_refuse_for(sv, s, 0, true, COORD__V1__STATUS__UNAVAILABLE, REASON_NO_SUCCESSOR,
+                       "to: no member can take over: the election would wait for slow or full "
+                       "disks, and holders could lose their locks");
     return true;
 }
 

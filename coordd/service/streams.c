@@ -15,6 +15,7 @@ enum {
     REPLY_ITEMS = 1,
     REPLY_TERM = 3,
     REPLY_SESSIONS_COUNT = 4,
+    REPLY_QUORUM_TRIP_MS = 5,
     ITEM_ANSWERED = 1,
     ITEM_EVENT = 2,
     ITEM_REDIRECT = 3,
@@ -43,6 +44,7 @@ enum {
     EVENT_NOT_ELECTED = 9,
     EVENT_FOLDER = 10,
     EVENT_FOLDER_POSITION = 11,
+    EVENT_MAY_ACKNOWLEDGE = 12,
 };
 
 AVL_BY_NUMBER(by_id, struct client_stream, by_id, id)
@@ -256,13 +258,22 @@ void streams_member_list(struct service *sv, struct client_stream *s,
     touched(sv, s);
 }
 
+/* Gives a refusal the number OTHER if it has none. */
+static void pack_answer(Coord__V1__Answer answer, struct buffer *packed)
+{
+    if (answer.status != COORD__V1__STATUS__OK &&
+        answer.reason == COORD__V1__ANSWER__REASON__UNSAID)
+        answer.reason = COORD__V1__ANSWER__REASON__OTHER;
+    coord__v1__answer__pack(&answer,
+                            buffer_extend(packed, coord__v1__answer__get_packed_size(&answer)));
+}
+
 void streams_answer_message(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                             const Coord__V1__Answer *answer)
 {
     struct buffer packed = BUFFER_INIT;
 
-    coord__v1__answer__pack(answer,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(answer)));
+    pack_answer(*answer, &packed);
     budget_spend(&sv->budget, WORK_ITEM + packed.length / WORK_BYTES);
     streams_answer(sv, s, seq, read, buffer_slice(&packed));
     buffer_release(&packed);
@@ -271,9 +282,16 @@ void streams_answer_message(struct service *sv, struct client_stream *s, uint64_
 void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
                            Coord__V1__Status status, const char *message)
 {
+    streams_refuse_for(sv, s, seq, read, status, REASON_UNSAID, message);
+}
+
+void streams_refuse_for(struct service *sv, struct client_stream *s, uint64_t seq, bool read,
+                        Coord__V1__Status status, enum reason reason, const char *message)
+{
     Coord__V1__Answer answer = COORD__V1__ANSWER__INIT;
 
     answer.status = status;
+    answer.reason = (Coord__V1__Answer__Reason)reason;
     answer.message = (char *)(uintptr_t)message;
     /* What was only turned away is answered at once, and shows nothing of the state: the
      * stream's watches may not have been told of its revision yet. */
@@ -284,6 +302,13 @@ void streams_answer_status(struct service *sv, struct client_stream *s, uint64_t
     streams_answer_message(sv, s, seq, read, &answer);
 }
 
+/* Adds what a client sets its timeouts by to the SessionReply. */
+static void put_pace(const struct service *sv, struct client_stream *s)
+{
+    wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, state_sessions_count(sv->state));
+    wire_put_varint(&s->out, REPLY_QUORUM_TRIP_MS, confirm_trip_ms(sv));
+}
+
 void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1__Answer *begun)
 {
     struct buffer packed = BUFFER_INIT;
@@ -291,15 +316,14 @@ void streams_begun(struct service *sv, struct client_stream *s, const Coord__V1_
 
     if (s->closing || s->overflown)
         return;
-    coord__v1__answer__pack(begun,
-                            buffer_extend(&packed, coord__v1__answer__get_packed_size(begun)));
+    pack_answer(*begun, &packed);
     answer = for_client(sv, buffer_slice(&packed));
     item_header(s, ITEM_BEGUN, answer.length);
     buffer_put(&s->out, answer.data, answer.length);
     buffer_release(&packed);
     if (sv->link_host == NULL) {
         wire_put_varint(&s->out, REPLY_TERM, sv->leading_ballot);
-        wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, state_sessions_count(sv->state));
+        put_pace(sv, s);
         s->begun_bytes = s->out.length;
     }
     touched(sv, s);
@@ -313,14 +337,16 @@ void streams_beat_answer(struct service *sv, struct client_stream *s, Coord__V1_
 
     if (s->closing || s->overflown)
         return;
-    if (answer->status == COORD__V1__STATUS__OK && sv->link_host == NULL)
+    if (answer->status == COORD__V1__STATUS__OK && sv->link_host == NULL) {
         reply.sessions_count = state_sessions_count(sv->state);
+        reply.quorum_trip_ms = confirm_trip_ms(sv);
+    }
     if (s->kind == REPLICA_STREAM_SESSION) {
         length = coord__v1__beat_answer__get_packed_size(answer);
         item_header(s, ITEM_BEAT, length);
         coord__v1__beat_answer__pack(answer, buffer_extend(&s->out, length));
         if (reply.sessions_count != 0)
-            wire_put_varint(&s->out, REPLY_SESSIONS_COUNT, reply.sessions_count);
+            put_pace(sv, s);
         touched(sv, s);
         return;
     }
@@ -358,6 +384,7 @@ void streams_event(struct service *sv, struct client_stream *s, const struct eve
                     wire_varint_size(EVENT_GENERATION, e->generation) +
                     wire_varint_size(EVENT_HANDLE, e->handle) +
                     wire_varint_size(EVENT_NOT_ELECTED, e->not_elected) +
+                    wire_varint_size(EVENT_MAY_ACKNOWLEDGE, e->may_acknowledge) +
                     (e->has_folder ? wire_bytes_size(EVENT_FOLDER, folder_bytes) : 0) +
                     wire_varint_size(EVENT_FOLDER_POSITION, e->folder_position));
     wire_put_varint(&s->out, EVENT_WATCH, e->watch);
@@ -374,6 +401,7 @@ void streams_event(struct service *sv, struct client_stream *s, const struct eve
         coord__v1__folder_stat__pack(&e->folder, buffer_extend(&s->out, folder_bytes));
     }
     wire_put_varint(&s->out, EVENT_FOLDER_POSITION, e->folder_position);
+    wire_put_varint(&s->out, EVENT_MAY_ACKNOWLEDGE, e->may_acknowledge);
     touched(sv, s);
 }
 
@@ -392,6 +420,8 @@ void streams_drained(struct service *sv, const struct replica_event *e)
     if (s == NULL || !s->lagging)
         return;
     s->lagging = false;
+    if (s->kind == REPLICA_STREAM_STALE)
+        deferred_review(sv, s);
     if (s->closing || !sv->leading)
         return;
     if (deferred_may_read(sv))
@@ -404,6 +434,12 @@ void streams_drained(struct service *sv, const struct replica_event *e)
 
 void streams_end(struct service *sv, struct client_stream *s, enum stream_status status,
                  const char *text)
+{
+    streams_end_for(sv, s, status, REASON_OTHER, text);
+}
+
+void streams_end_for(struct service *sv, struct client_stream *s, enum stream_status status,
+                     enum reason reason, const char *text)
 {
     struct effect *e;
     struct lease *l;
@@ -425,6 +461,7 @@ void streams_end(struct service *sv, struct client_stream *s, enum stream_status
     e = effects_add(sv->out, EFFECT_CLOSE_STREAM);
     e->stream = s->id;
     e->status = status;
+    e->reason = reason;
     effect_say(e, text);
 }
 
@@ -443,7 +480,7 @@ void streams_redirect_to(struct service *sv, struct client_stream *s, Coord__V1_
     Coord__V1__SessionReply session = COORD__V1__SESSION_REPLY__INIT;
     Coord__V1__KeepAliveReply keepalive = COORD__V1__KEEP_ALIVE_REPLY__INIT;
 
-    if (s->closing)
+    if (s->closing || s->kind == REPLICA_STREAM_STALE) /* stale reads need no leader */
         return;
     drop_if_torn(sv, s);
     redirect.address = (char *)(uintptr_t)status_address_of(sv, redirect.leader);
@@ -561,9 +598,11 @@ void streams_free_all(struct service *sv)
 void streams_revoked(struct service *sv, struct client_stream *s)
 {
     struct state_revoked taken = {.handle = 0};
+    bool has_level = status_members(sv)->level >= command_kind_acknowledge_revoked.traits.level;
 
     while (state_revoked_next(sv->state, s->session, taken.handle, &taken)) {
         struct event_text event = {.kind = COORD__V1__EVENT__KIND__REVOKED,
+                                   .may_acknowledge = has_level && !taken.is_acknowledged,
                                    .revision = state_revision(sv->state),
                                    .generation = taken.generation,
                                    .handle = taken.handle,

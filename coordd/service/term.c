@@ -14,6 +14,7 @@ static bool load_sessions(struct service *sv)
         if (!budget_take(&sv->budget, 2 * WORK_ITEM))
             return false;
         leases_begin(sv, &session);
+        revoked_begin(sv, session.session);
         if (session.caches)
             caches_begin(sv, session.session);
         sv->term_session = session.session;
@@ -68,7 +69,8 @@ void service_end_leading(struct service *sv)
 
 static bool drop_timers(struct service *sv)
 {
-    return blocked_own_drop_all(sv) && leases_end(sv) && delays_end(sv) && caches_end(sv);
+    return blocked_own_drop_all(sv) && leases_end(sv) && delays_end(sv) && revoked_end(sv) &&
+           caches_end(sv);
 }
 
 void term_clear(struct service *sv)

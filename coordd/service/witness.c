@@ -28,6 +28,7 @@ void witness_reports(struct service *sv, struct client_stream *s,
                "death: the session was opened without a witness or below feature level 4, or "
                "another process has attached it");
     } else {
+        l->is_dead = true;
         if (!l->expiring)
             leases_expire(sv, l);
         answer(sv, s, COORD__V1__STATUS__OK, "");

@@ -12,6 +12,7 @@
 #ifndef COORD_RPC_FORWARD_H
 #define COORD_RPC_FORWARD_H
 
+#include "coordd/rpc/linger.h"
 #include "coordd/rpc/link.h"
 
 enum {
@@ -70,8 +71,9 @@ struct passage {
     struct carrier *carrier;
     const struct connection *from; /* held */
     bool for_leader;
-    struct list place, due; /* in those lists of rpc->forwarding; `due` may be alone */
-    int64_t due_ns;         /* when the call is to be started or, once started, ended */
+    struct list place, due;  /* in those lists of rpc->forwarding; `due` may be alone */
+    int64_t due_ns;          /* when the call is to be started or, once started, ended */
+    struct lingering answer; /* of an Execute */
 
     grpc_call *client, *target; /* owned; `target` is NULL until the start */
     struct flow up, down;

@@ -93,10 +93,10 @@ static struct origin *origin_new(struct rpc *rpc, grpc_call *call,
     if (v.kind != VERDICT_ADMITTED) {
         sk_X509_pop_free(chain, X509_free);
         rpc_tell_refusal(rpc, "forwarded", v.who, v.text);
-        rpc_refuse_call(rpc, call,
+        port_refuse_for(rpc->port, call,
                         v.kind == VERDICT_FULL ? GRPC_STATUS_RESOURCE_EXHAUSTED
                                                : GRPC_STATUS_UNAUTHENTICATED,
-                        v.text);
+                        v.reason, v.text);
         return NULL;
     }
     struct origin *o = check_calloc(1, sizeof *o);

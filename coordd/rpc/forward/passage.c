@@ -45,9 +45,8 @@ void passage_abort(struct passage *p, grpc_status_code status, const char *text)
 static void settle(struct passage *p)
 {
     if (p->target_ended && !p->over && !p->down.reading && !p->down.writing) {
-        grpc_op op = {.op = GRPC_OP_SEND_STATUS_FROM_SERVER};
-        op.data.send_status_from_server.status = p->status;
-        op.data.send_status_from_server.status_details = &p->details;
+        grpc_metadata trailer;
+        grpc_op op = rpc_status_op(p->status, &p->details, rpc_reason_of(&p->trailing), &trailer);
         p->over = true;
         tell_client(p, op, &p->on_told);
     }

@@ -6,7 +6,10 @@
  * The cell holds SIZE nodes in one folder, and SIZE sessions, each with a stream and a
  * watch. Then each kind is asked for alone and by the 64, of nodes all over the folder; and
  * many sessions ask at once. A line says how many commands were counted under which
- * name. All that is sent is the same in each run. */
+ * name. All that is sent is the same in each run.
+ *
+ * With `full` or `roomy` in place of SIZE, it makes the writes of tests/bench/history in a cell
+ * whose history is so. That benchmark also compiles this file with release 0.13.0. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +34,7 @@ enum {
     CELL_MAX = 100000, /* as many sessions as a cell may have */
 };
 
-enum asked { MAKE, PUT, GET, ACQUIRE, RELEASE, CREATE, DELETE, WATCH };
+enum asked { MAKE, PUT, GET, ACQUIRE, ORDER, RELEASE, CREATE, DELETE, WATCH };
 
 static char content[CONTENT_BYTES + 1];
 
@@ -64,13 +67,14 @@ static void batch_begin(uint64_t lowest)
 
 static void lock_asked(size_t i, enum asked what, Coord__V1__Write *write)
 {
-    if (what == ACQUIRE) {
+    if (what != RELEASE) {
         write->op_case = COORD__V1__WRITE__OP_ACQUIRE;
         write->acquire = &batch.parts[i].acquire;
         coord__v1__acquire__init(write->acquire);
         write->acquire->path = batch.paths[i];
         write->acquire->handle = i + 1; /* each may have one lock */
         write->acquire->mode = COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE;
+        write->acquire->transient = what == ORDER;
     } else {
         write->op_case = COORD__V1__WRITE__OP_RELEASE;
         write->release = &batch.parts[i].release;
@@ -142,7 +146,7 @@ static void batch_add(enum asked what, const char *folder, uint32_t node)
     q->kind_case = COORD__V1__REQUEST__KIND_WRITE;
     q->write = &batch.writes[i];
     coord__v1__write__init(q->write);
-    if (what == ACQUIRE || what == RELEASE)
+    if (what == ACQUIRE || what == ORDER || what == RELEASE)
         lock_asked(i, what, q->write);
     else
         node_asked(i, what, q->write);
@@ -350,6 +354,75 @@ static void count_crowd(struct counted_cell *c, uint64_t first, uint32_t clients
     counted(c, "put-get-of-many", 1, clients);
 }
 
+/* ---- what the history costs ---- */
+
+enum {
+    FULL_NODES = 200000,
+    FULL_SESSIONS = 640, /* whose BATCH writes each are more than the history holds */
+    ROOMY_NODES = 20000,
+    ROOMY_SESSIONS = 160,
+};
+
+/* A new session is not busy yet, so the history records its writes. *node counts all of them. */
+static void write_recorded(struct counted_cell *c, const struct asking *s, uint32_t size,
+                           uint32_t *node, uint32_t at_once)
+{
+    for (uint32_t done = 0; done < BATCH; done += at_once) {
+        batch_begin(1 + done);
+        for (uint32_t i = 0; i < at_once; i++)
+            batch_add(PUT, "nodes", (uint32_t)((uint64_t)++ * node * STRIDE % size));
+        ask(c, s);
+    }
+}
+
+static void count_recorded(struct counted_cell *c, uint32_t size, uint32_t *node, uint32_t at_once)
+{
+    struct asking sessions[COMMANDS / BATCH];
+
+    for (size_t i = 0; i < COMMANDS / BATCH; i++)
+        sessions[i] = session_open(c);
+    counted_begin(c);
+    for (size_t i = 0; i < COMMANDS / BATCH; i++)
+        write_recorded(c, &sessions[i], size, node, at_once);
+    counted(c, "recorded", at_once, COMMANDS);
+}
+
+static void count_history(uint32_t size, uint32_t sessions_count)
+{
+    const struct {
+        struct kind kind;
+        uint32_t size;
+    } busy[] = {{{"hot", "nodes", PUT, PUT}, 1},
+                {{"spread", "nodes", PUT, PUT}, size},
+                {{"order", "own", ORDER, RELEASE}, size}};
+    struct counted_cell c;
+    uint64_t seq = 1;
+    uint32_t node = 0;
+
+    counted_cell_init(&c);
+    struct asking own = session_open(&c);
+    make_nodes(&c, &own, &seq, size);
+    for (uint32_t i = 0; i < sessions_count; i++) {
+        struct asking other = session_open(&c);
+        write_recorded(&c, &other, size, &node, BATCH);
+    }
+    for (size_t k = 0; k < sizeof busy / sizeof busy[0]; k++) {
+        const struct kind *kind = &busy[k].kind;
+
+        ask_often(&c, &own, &seq, kind, busy[k].size, 1, BATCH);
+        counted_begin(&c);
+        ask_often(&c, &own, &seq, kind, busy[k].size, COMMANDS_ALONE, 1);
+        counted(&c, kind->name, 1, COMMANDS_ALONE);
+        counted_begin(&c);
+        ask_often(&c, &own, &seq, kind, busy[k].size, COMMANDS / BATCH, BATCH);
+        counted(&c, kind->name, BATCH, COMMANDS);
+    }
+    count_recorded(&c, size, &node, 1);
+    count_recorded(&c, size, &node, BATCH);
+    counted_cell_release(&c);
+    buffer_release(&batch.packed);
+}
+
 int main(int argc, char **argv)
 {
     unsigned long size = argc == 2 ? strtoul(argv[1], NULL, 10) : 0;
@@ -358,11 +431,19 @@ int main(int argc, char **argv)
     const struct state *state;
     uint64_t seq = 1, first;
 
+    memset(content, 'x', CONTENT_BYTES);
+    if (argc == 2 && strcmp(argv[1], "full") == 0) {
+        count_history(FULL_NODES, FULL_SESSIONS);
+        return 0;
+    }
+    if (argc == 2 && strcmp(argv[1], "roomy") == 0) {
+        count_history(ROOMY_NODES, ROOMY_SESSIONS);
+        return 0;
+    }
     if (size < CELL_MIN || size > CELL_MAX) {
-        fprintf(stderr, "usage: counted SIZE, from %d to %d\n", CELL_MIN, CELL_MAX);
+        fprintf(stderr, "usage: counted full|roomy|SIZE, from %d to %d\n", CELL_MIN, CELL_MAX);
         return 2;
     }
-    memset(content, 'x', CONTENT_BYTES);
     counted_cell_init(&c);
     for (uint32_t i = 0; i < BATCH; i++)
         own[i] = session_open(&c);

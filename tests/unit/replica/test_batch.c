@@ -37,7 +37,7 @@ static void test_batch__a_value_decodes_to_what_was_gathered(void)
     b = batch_queue_take(&q);
     CU_ASSERT_PTR_NOT_NULL_FATAL(b);
     CU_ASSERT_EQUAL(b->origins[2], 30);
-    value = batch_value(b, 123456);
+    value = batch_value(b, 123456, 0, false);
     got = coord__v1__batch__unpack(NULL, value->length, value->data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(got);
     CU_ASSERT_EQUAL(got->time_ms, 123456);

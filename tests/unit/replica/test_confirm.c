@@ -5,6 +5,7 @@
 #include "coordd/paxos/rounds.h"
 #include "coordd/service/inner.h"
 #include "libcoord/base/units.h"
+#include "tests/unit/replica/message.h"
 #include "tests/unit/replica/relayed.h"
 
 /* A message takes 1 ms here. */
@@ -317,6 +318,57 @@ static void test_confirm__a_cell_of_one_answers_at_once(void)
     cell_free(c);
 }
 
+/* Returns what the answer confirms, or zeros if there is none within `ms`. */
+static Coord__V1__Confirmation read_with(Coord__V1__Confirmation shown, Coord__V1__Read read,
+                                         int ms)
+{
+    Coord__V1__ExecuteRequest m = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Confirmation got = COORD__V1__CONFIRMATION__INIT;
+    Coord__V1__Get get = COORD__V1__GET__INIT;
+    uint64_t stream = cell_open(c, leader, REPLICA_STREAM_EXECUTE);
+
+    get.path = TEXT("/a");
+    read.op_case = COORD__V1__READ__OP_GET;
+    read.get = &get;
+    read.confirmation = &shown;
+    m.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
+    m.read = &read;
+    cell_send(c, stream, &m.base);
+    cell_run(c, ms);
+    if (!has_output(stream))
+        return got;
+    Coord__V1__Answer *a = message_take(&c->streams[stream].out, &coord__v1__answer__descriptor);
+    got.term = a->confirmed_term;
+    got.revision = a->revision;
+    coord__v1__answer__free_unpacked(a, NULL);
+    return got;
+}
+
+static void test_confirm__only_its_own_term_and_revision_spare_a_read_its_round(void)
+{
+    const Coord__V1__Confirmation none = COORD__V1__CONFIRMATION__INIT;
+    const Coord__V1__Read plain = COORD__V1__READ__INIT;
+    Coord__V1__Read quorum = plain, cached = plain, stale = plain;
+
+    quorum.freshness = COORD__V1__FRESHNESS__QUORUM;
+    stale.freshness = COORD__V1__FRESHNESS__STALE;
+    cached.cache = true;
+    start(HEARTBEAT_MS);
+    Coord__V1__Confirmation own = read_with(none, plain, WAIT_MS), later = own, ahead = own;
+    CU_ASSERT_NOT_EQUAL(own.term, 0);
+    later.term++;
+    ahead.revision++;
+    pause_followers(true);
+    CU_ASSERT_EQUAL(read_with(own, plain, 1).term, own.term);
+    CU_ASSERT_EQUAL(read_with(none, stale, 1).term, 0);
+    CU_ASSERT_EQUAL(read_with(none, plain, WAIT_MS).revision, 0);
+    CU_ASSERT_EQUAL(read_with(later, plain, WAIT_MS).revision, 0);
+    CU_ASSERT_EQUAL(read_with(ahead, plain, WAIT_MS).revision, 0);
+    CU_ASSERT_EQUAL(read_with(own, quorum, WAIT_MS).revision, 0);
+    CU_ASSERT_EQUAL(read_with(own, cached, WAIT_MS).revision, 0);
+    cell_free(c);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -331,6 +383,7 @@ int main(int argc, char **argv)
         TEST(test_confirm__a_read_asks_only_a_quorum),
         TEST(test_confirm__a_follower_that_hangs_delays_one_read_and_is_sent_no_more),
         TEST(test_confirm__a_cell_of_one_answers_at_once),
+        TEST(test_confirm__only_its_own_term_and_revision_spare_a_read_its_round),
     };
 
     return run_suite("confirm", cases, sizeof cases / sizeof cases[0], argc, argv);

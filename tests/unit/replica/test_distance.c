@@ -6,6 +6,7 @@
 
 #include "coordd/paxos/flow.h"
 #include "coordd/paxos/walls.h"
+#include "coordd/replica/inner.h"
 #include "coordd/service/batch.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/units.h"
@@ -345,10 +346,27 @@ static void test_distance__a_lost_chunk_is_sent_again_with_those_behind_it(void)
     CU_ASSERT_EQUAL(lost_chunk, 0);
 }
 
+static void test_distance__a_short_lease_is_lengthened_only_between_sites(void)
+{
+    for (int is_distant = 0; is_distant < 2; is_distant++) {
+        struct cell *c = started(cell_new(), is_distant ? "aabbc" : "aaabc", 0);
+        struct cell_session s = cell_session(c, 0, 1);
+        uint32_t least_ms = is_distant ? 1100 + 32 * TRIP_MS : CELL_SESSION_TTL_MS;
+        struct state_session granted;
+
+        CU_ASSERT_TRUE_FATAL(
+            state_session_next(c->members[0].replica->state, s.session - 1, &granted));
+        CU_ASSERT(granted.ttl_ms >= least_ms);
+        CU_ASSERT(granted.ttl_ms <= least_ms + (is_distant ? 32 * OVERHEAD_MS : 0));
+        cell_free(c);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_distance__a_write_takes_one_round_trip),
+        TEST(test_distance__a_short_lease_is_lengthened_only_between_sites),
         TEST(test_distance__a_large_write_takes_one_round_trip),
         TEST(test_distance__a_write_behind_a_burst_waits_only_briefly),
         TEST(test_distance__a_neighbour_succeeds_a_killed_leader_in_eight_round_trips),

@@ -74,8 +74,10 @@ static void test_cells__a_cell_cannot_use_a_stream_of_another(void)
     open_cells();
     CU_ASSERT_PTR_EQUAL(call("coord-cell-name", "second"), &second);
     rpc_send_stream(first.rpc, second.stream, bytes);
-    rpc_close_stream(first.rpc, second.stream, STREAM_STATUS_UNAVAILABLE, "of the first");
-    rpc_close_stream(second.rpc, second.stream, STREAM_STATUS_UNAVAILABLE, "of the second");
+    rpc_close_stream(first.rpc, second.stream, STREAM_STATUS_UNAVAILABLE, REASON_OTHER,
+                     "of the first");
+    rpc_close_stream(second.rpc, second.stream, STREAM_STATUS_UNAVAILABLE, REASON_OTHER,
+                     "of the second");
     CU_ASSERT_TRUE(bench_until(&bench, has_ended, NULL));
     CU_ASSERT_STRING_EQUAL(client.details, "of the second");
     CU_ASSERT_EQUAL(client.messages, 0);

@@ -104,7 +104,7 @@ static void test_stream__closing_sends_what_was_queued_first(void)
     struct fixture *f = fixture_open(SESSION, true);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, opened, f));
     send_to_client(f, "last words");
-    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, "");
+    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, REASON_OTHER, "");
     send_to_client(f, "too late");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, ended, f));
     CU_ASSERT_EQUAL(f->client.status, GRPC_STATUS_OK);
@@ -120,7 +120,8 @@ static void test_stream__a_status_carries_its_text(void)
 {
     struct fixture *f = fixture_open(SESSION, true);
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, opened, f));
-    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_INVALID_ARGUMENT, "bad begin");
+    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_INVALID_ARGUMENT, REASON_OTHER,
+                     "bad begin");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, ended, f));
     CU_ASSERT_EQUAL(f->client.status, GRPC_STATUS_INVALID_ARGUMENT);
     CU_ASSERT_STRING_EQUAL(f->client.details, "bad begin");
@@ -135,7 +136,7 @@ static void test_stream__a_client_that_cancels_is_told_once(void)
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, all_freed, f));
     CU_ASSERT_EQUAL(f->server.closed, 1);
     send_to_client(f, "nobody"); /* unknown by now: ignored */
-    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, "");
+    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, REASON_OTHER, "");
     fixture_close(f);
 }
 
@@ -289,7 +290,7 @@ static void test_stream__an_ending_stream_does_not_wait_for_ever(void)
     memset(b->data, 'x', b->length);
     rpc_send_stream(f->server.rpc, f->server.stream, b);
     blob_unref(b);
-    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, "");
+    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, REASON_OTHER, "");
     CU_ASSERT_TRUE(bench_until(&f->bench, all_freed, f)); /* RPC_LINGER_MS */
     CU_ASSERT_EQUAL(f->server.closed, 1);
     fixture_close(f);
@@ -358,7 +359,7 @@ static void test_stream__an_execute_that_is_closed_with_ok_was_answered(void)
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, idle, f));
     CU_ASSERT_TRUE(client_send(&f->client, "ask", 3));
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, opened, f));
-    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, "");
+    rpc_close_stream(f->server.rpc, f->server.stream, STREAM_STATUS_OK, REASON_OTHER, "");
     CU_ASSERT_TRUE_FATAL(bench_until(&f->bench, ended, f));
     CU_ASSERT_EQUAL(f->client.status, GRPC_STATUS_OK);
     CU_ASSERT_EQUAL(f->client.messages, 1);

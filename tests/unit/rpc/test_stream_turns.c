@@ -10,6 +10,7 @@ static struct server server;
 static struct bench bench = {.servers = {&server}, .servers_count = 1, .clients_count = 1};
 static struct client stopped[STOPPED], reader;
 static uint64_t reader_stream;
+static const char *method = "/coord.v1.Coord/Session";
 
 static bool is_greeted(void *client)
 {
@@ -24,7 +25,7 @@ static bool has_all(void *bytes)
 static uint64_t connect_client(struct client *c)
 {
     client_open(c, bench_target(1));
-    client_start(c, "/coord.v1.Coord/Session", c == &reader);
+    client_start(c, method, c == &reader);
     bench.clients[0] = c;
     CU_ASSERT_TRUE_FATAL(bench_until(&bench, is_greeted, c));
     return server.stream;
@@ -85,7 +86,8 @@ static void test_stream_turns__a_stream_that_ends_in_a_crowd_drops_what_waits(vo
 {
     crowd_the_line();
     send_filled(reader_stream, 'c', 1);
-    rpc_close_stream(server.rpc, reader_stream, STREAM_STATUS_UNAVAILABLE, "stepping down");
+    rpc_close_stream(server.rpc, reader_stream, STREAM_STATUS_UNAVAILABLE, REASON_OTHER,
+                     "stepping down");
     CU_ASSERT_EQUAL(rpc_counters(server.rpc).waiting_bytes, STOPPED * STOPPED_BYTES);
     CU_ASSERT_TRUE_FATAL(bench_until(&bench, has_all, &(size_t){SIZE_MAX}));
     CU_ASSERT_EQUAL(reader.received.length, 1);
@@ -105,12 +107,22 @@ static void test_stream_turns__an_urgent_stream_waits_for_no_turn(void)
     close_all();
 }
 
+static void test_stream_turns__stale_reads_take_turns_too(void)
+{
+    const char *usual = method;
+
+    method = "/coord.v1.Coord/StaleReads";
+    test_stream_turns__a_waiting_stream_shows_life_and_keeps_its_order();
+    method = usual;
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_stream_turns__a_waiting_stream_shows_life_and_keeps_its_order),
         TEST(test_stream_turns__a_stream_that_ends_in_a_crowd_drops_what_waits),
         TEST(test_stream_turns__an_urgent_stream_waits_for_no_turn),
+        TEST(test_stream_turns__stale_reads_take_turns_too),
     };
 
     return run_suite("stream_turns", cases, sizeof cases / sizeof cases[0], argc, argv);
