@@ -369,13 +369,15 @@ static void supervise(struct dev_cell *c)
 }
 
 /* The folder has all members, so a copy of it is a move of the whole cell. Without its file
- * `positions`, the first member counts as an original, and the others need not wait. */
+ * `positions`, a member counts as an original. One is enough, except in a Byzantine cell. */
 static void accept_copies(const struct dev_cell *c)
 {
-    for (uint32_t i = 0; i < dev_cells_count(c); i++) {
-        char *dir = dev_data_dir(c, &c->members[0], i);
-        (void)cell_file_delete(dir, POSITIONS_FILE);
-        free(dir);
+    for (uint32_t m = 0; m < (c->kind->byzantine ? c->members_count : 1); m++) {
+        for (uint32_t i = 0; i < dev_cells_count(c); i++) {
+            char *dir = dev_data_dir(c, &c->members[m], i);
+            (void)cell_file_delete(dir, POSITIONS_FILE);
+            free(dir);
+        }
     }
 }
 
@@ -399,7 +401,7 @@ int dev_run(const struct dev_config *config, const struct store_options *storage
     int status = dev_cell_plan(&c, config);
     if (status == COORDD_EXIT_OK && !c.founded)
         status = dev_cell_initialise(&c, storage);
-    if (status == COORDD_EXIT_OK && c.founded)
+    if (status == COORDD_EXIT_OK)
         accept_copies(&c);
     if (status == COORDD_EXIT_OK && c.tls)
         status = dev_cell_secure(&c);

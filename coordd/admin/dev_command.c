@@ -111,7 +111,9 @@ struct words dev_member_words(const struct dev_cell *c, const struct dev_member 
         add_memory_options(&w, c, m->id);
     else
         add_option(&w, "--reserve-mib", "4"); /* small: the members share one disk */
-    if (dev_cells_count(c) == 1)              /* the members share the machine's memory */
+    if (!c->memory)
+        w.list[w.count++] = check_strdup("--dev");
+    if (dev_cells_count(c) == 1) /* the members share the machine's memory */
         add_option(&w, "--state-mib", c->state_mib);
     if (c->tls || c->all_addresses)
         add_option(&w, "--tls", c->tls ? "require" : "off");

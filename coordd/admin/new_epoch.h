@@ -26,6 +26,7 @@ struct new_epoch {
     bool is_seated;   /* a restore or recovery has found that the cell has seats */
     bool is_recovery; /* it replaces the files of a member */
     bool is_founding; /* empty seats are founding the cell by themselves */
+    bool holds_level; /* the backup was made under `coordctl level hold` */
 
     uint64_t time_s;   /* the next full second of this machine's clock */
     int64_t begins_ns; /* monotonic; the directory is not committed before this time */

@@ -55,6 +55,12 @@ static int check_server(const struct new_epoch *n, const char *address, struct t
                          "this machine's --config, or its --tls-dir and --seat. If no old server "
                          "runs the cell, give --old-stopped instead. Nothing was changed",
                          address);
+    if (sharing == PROBE_SILENT)
+        return say_error(COORDD_EXIT_REFUSED,
+                         "%s accepts connections but does not answer, so it may run the cell again "
+                         "when it wakes up; stop it. If no old server runs the cell, give "
+                         "--old-stopped instead. Nothing was changed",
+                         address);
     if (n->former->memory) /* its survivors empty themselves */
         return COORDD_EXIT_OK;
     if (sharing == PROBE_SHARES || (sharing == PROBE_KEEPS && !is_own))

@@ -49,6 +49,7 @@ static int restore(struct new_epoch *n, const struct backup_info *info)
         return status;
     n->seat = n->former_seat = (uint32_t)c->seat;
     n->is_seated = c->seats.seats_count > 0;
+    n->holds_level = info->level_hold && !clone;
     n->former = clone ? NULL : &n->salvage.list;
     status = new_epoch_plan(n, c->address);
     if (status != COORDD_EXIT_OK)

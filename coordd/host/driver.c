@@ -123,7 +123,7 @@ static void execute(struct driver *d, const struct effect *e)
             rpc_hurry_stream(d->rpc, e->stream);
         break;
     case EFFECT_CLOSE_STREAM:
-        rpc_close_stream(d->rpc, e->stream, e->status, e->text);
+        rpc_close_stream(d->rpc, e->stream, e->status, e->reason, e->text);
         break;
     case EFFECT_READ_LOG:
         journal_read(d->journal, e);
@@ -168,8 +168,10 @@ static void send_and_persist(struct driver *d)
     }
     if (sends && persists)
         rpc_flush_peers(d->rpc);
-    if (persists)
-        journal_persist(d->journal, &d->effects);
+    if (!persists)
+        return;
+    journal_persist(d->journal, &d->effects);
+    positions_note_write(d->positions);
 }
 
 static void write_link(const struct replica_event *event)

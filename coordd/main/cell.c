@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "coordd/byzantine/host/start.h"
 #include "coordd/daemon/address.h"
 #include "coordd/host/exit_codes.h"
 #include "coordd/host/host_watch.h"
@@ -11,6 +12,8 @@
 #include "coordd/main/default_cell.h"
 #include "coordd/main/known_seats.h"
 #include "coordd/os/relay.h"
+#include "coordd/seats/directory.h"
+#include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
 /* Exits the process once all its cells have a fault. Any thread may call it. There is no clean-up,
@@ -24,11 +27,20 @@ static void cell_ended(void *context, int status)
     _exit(status);
 }
 
-void cell_release(struct process_cell *c)
+static void cell_release(struct process_cell *c)
 {
     seating_free(c->seating);
     host_free(c->host);
     config_cell_free(c->config);
+}
+
+void process_release_cells(struct process *p)
+{
+    for (uint32_t i = 0; i < p->count; i++) {
+        cell_release(&p->cells[i]);
+        config_cell_free(p->cells[i].next_config);
+        free(p->cells[i].dir);
+    }
 }
 
 bool cell_renew(struct process_cell *c)
@@ -101,10 +113,40 @@ void cell_close(struct process_cell *c)
     c->is_closed = host_fault(c->host) == 0;
 }
 
-static void read_exposure(void *cell)
+/* A directory that cannot be read passes, because loading it tells more. So does one whose files
+ * are about to be replaced. */
+static void judge_directory(void *cell)
 {
     struct process_cell *c = cell;
-    exposure_read(c->config, &c->exposure);
+    const struct serve_config *config = c->config;
+    struct exposure exposure;
+    struct store_identity own;
+    struct cell_config list;
+    exposure_read(config, &exposure);
+    c->status = exposure_admit(config, &exposure);
+    c->foreseen_seat = config->seat;
+    c->has_member = stage_has_member(c->dir);
+    if (c->status != COORDD_EXIT_OK || stage_pending(c->dir) ||
+        store_peek(c->dir, &own, &list) != STORE_OK)
+        return;
+    c->is_byzantine = own.byzantine;
+    c->foreseen_seat = cell_seat(&list, own.self);
+    c->status = load_foresee(config, &own, &list);
+    if (c->status == COORDD_EXIT_OK && own.byzantine)
+        c->status = start_check_settings(config);
+    if (c->status == COORDD_EXIT_OK && cell_has_seats(c))
+        c->status = seat_check_identity(config, &own);
+}
+
+void cell_check(struct process_cell *c)
+{
+    if (c->status != COORDD_EXIT_OK || c->wish != CELL_RUN)
+        return;
+    if (c->process->count > 1)
+        c->config->neighbours_count = c->process->count - 1;
+    c->is_closed = false;
+    host_watch(c->host, judge_directory, c);
+    c->is_closed = true;
 }
 
 void cell_load(struct process_cell *c)
@@ -113,13 +155,6 @@ void cell_load(struct process_cell *c)
     if (c->status != COORDD_EXIT_OK || c->wish != CELL_RUN)
         return;
     c->is_closed = false;
-    host_watch(c->host, read_exposure, c);
-    c->status = exposure_admit(c->config, &c->exposure);
-    c->is_closed = c->status != COORDD_EXIT_OK;
-    if (c->is_closed)
-        return;
-    if (p->count > 1)
-        c->config->neighbours_count = p->count - 1;
     c->config->is_guest = process_is_shared(p) && cell_peek(c) && p->default_name[0] != '\0'
                               ? strcmp(c->peeked.cell_name, p->default_name) != 0
                               : c != p->cells;
@@ -223,18 +258,22 @@ uint32_t cell_own_seat(const struct process_cell *c)
 
 /* With TLS, all cells must give this server the same seat, because its one certificate names one
  * seat. */
-int cell_check_seat(const struct process_cell *c)
+int cell_compare_seats(const struct process_cell *c, uint32_t own, uint32_t seat)
 {
-    const struct process *p = c->process;
-    if (p->config->tls.mode == TLS_OFF || cell_own_seat(c) == p->seat)
+    if (c->process->config->tls.mode == TLS_OFF || own == seat)
         return COORDD_EXIT_OK;
     LOG_ERROR(
         "tls",
         log_text("text", "two cells give this server different seats, but it has one certificate"),
-        log_number("seat", p->seat), log_number(c->name, cell_own_seat(c)),
+        log_number("seat", seat), log_number(c->name, own),
         log_text("so", "give a restored or recovered cell the others' seat with `coordd recover "
                        "--force --seat N --dir DIR`, or serve them in different processes"));
     return COORDD_EXIT_USAGE;
+}
+
+int cell_check_seat(const struct process_cell *c)
+{
+    return cell_compare_seats(c, cell_own_seat(c), c->process->seat);
 }
 
 /* ---- the port ---- */

@@ -2,21 +2,20 @@
 #define _GNU_SOURCE
 #include "coordd/main/check.h"
 
-#include <dirent.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "coordd/admin/cell_files.h"
+#include "coordd/byzantine/host/server.h"
+#include "coordd/host/exit_codes.h"
 #include "coordd/host/exposure.h"
 #include "coordd/host/security.h"
-#include "coordd/main/default_cell.h"
-#include "coordd/main/supervisor.h"
+#include "coordd/main/process.h"
 #include "coordd/os/say.h"
 #include "coordd/paxos/rollback.h"
 #include "coordd/settings/config_cells.h"
 #include "coordd/settings/config_text.h"
+#include "coordd/storage/mark.h"
 #include "coordd/storage/positions_file.h"
-#include "coordd/storage/stage.h"
 #include "libcoord/base/check.h"
 
 /* No other server can vouch for such a directory, so it would never vote (epoch_claim.c). The list
@@ -34,6 +33,7 @@ static bool is_copy_of_only_server(const char *dir)
     return is_such;
 }
 
+/* A server may start with these faults, but the cell would then not serve. */
 static enum err check_cell(const struct serve_config *config, char *why)
 {
     char reason[SETTINGS_WHY_BYTES];
@@ -54,54 +54,19 @@ static enum err check_cell(const struct serve_config *config, char *why)
     return ERR_OK;
 }
 
-/* What the directories say about the default cell. */
-struct defaults {
-    uint32_t cells_count;
-    bool is_recorded;
-};
-
-static void count_cell(struct defaults *d, const char *dir)
-{
-    char name[CELL_FILE_BYTES] = "";
-    d->cells_count++;
-    d->is_recorded |= cell_file_read(dir, CELL_FILE_DEFAULT, name) && name[0] != '\0';
-}
-
-/* A cell of cells_dir whose own settings are wrong is left out, because the server starts without
- * it. */
-static enum err check_found_cells(const struct serve_config *first, struct defaults *d, char *why)
-{
-    DIR *listing = opendir(first->cells_dir);
-    enum err e = ERR_OK;
-    if (listing == NULL)
-        return ERR_OK;
-    for (const struct dirent *entry; e == ERR_OK && (entry = readdir(listing)) != NULL;) {
-        const struct cell_path dir = cell_file_path(first->cells_dir, entry->d_name);
-        if (!supervisor_takes_entry(entry))
-            continue;
-        struct serve_config *config = config_cell_read(first, dir.text, why);
-        count_cell(d, dir.text);
-        if (config != NULL)
-            e = check_cell(config, why);
-        config_cell_free(config);
-    }
-    (void)closedir(listing);
-    return e;
-}
-
-/* Loads the certificates as the server does, if the settings or the directory tell its seat. */
-static enum err check_certificates(const struct serve_config *c, char *why)
+/* Loads the certificates as the server does, if the settings or the directory tell the seat. */
+static enum err check_certificates(const struct process_cell *c, char *why)
 {
     char dir[SECURITY_DIR_BYTES], reason[TLS_WHY_BYTES];
-    struct store_identity own;
-    struct cell_config list;
-    uint32_t seat = c->seat;
-    if (seat == 0 && store_peek(c->dir, &own, &list) == STORE_OK)
-        seat = cell_seat(&list, own.self);
-    if (c->tls.mode == TLS_OFF || seat == 0 || cell_wish_of(c->dir) != CELL_RUN)
+    const struct serve_config *config = c->process->config;
+    const struct tls_config *t = c->is_byzantine ? &byzantine_tls : &config->tls;
+    if (t->mode == TLS_OFF || c->foreseen_seat == 0)
         return ERR_OK;
-    security_dir(c, dir);
-    struct tls *tls = tls_new(dir, &c->tls.members, seat, c->tls.mode == TLS_REQUIRE, reason);
+    security_dir(config, dir);
+    if (c->is_byzantine && mark_exists(c->dir, MARK_ADMITTED) && !mark_exists(dir, "admitted.txt"))
+        return settings_refuse(why, "%.400s/admitted.txt is missing, but this member needs one",
+                               dir);
+    struct tls *tls = tls_new(dir, &t->members, c->foreseen_seat, t->mode == TLS_REQUIRE, reason);
     bool is_usable = tls != NULL;
     tls_free(tls);
     return is_usable
@@ -110,30 +75,50 @@ static enum err check_certificates(const struct serve_config *c, char *why)
                                  reason);
 }
 
-/* A seat fills an empty directory, and one of several cells does not keep the server from starting.
- */
-static enum err check_directories(const struct config_cells *all, char *why)
+/* Checks what a server finds out only by loading its cells. A seat fills an empty directory, and
+ * the server starts if one of several cells does. */
+static enum err check_loading(const struct process *p, char *why)
 {
-    const struct serve_config *first = all->cells;
-    struct defaults d = {0};
-    if (first->neighbours_count == 0 && first->seating.seats_count == 0 &&
-        !stage_has_member(first->dir))
-        return settings_refuse(why, "--dir: %.400s holds no member", first->dir);
-    struct store_identity own;
-    struct cell_config list;
-    if (first->neighbours_count == 0 && store_peek(first->dir, &own, &list) == STORE_OK &&
-        ((first->id != 0 && first->id != own.self) ||
-         (first->has_cell && memcmp(first->cell, own.cell, sizeof own.cell) != 0)))
-        return settings_refuse(why, "--dir: %.400s belongs to another member or cell", first->dir);
-    for (uint32_t i = 0; i < all->count; i++)
-        count_cell(&d, first[i].dir);
-    enum err e = check_found_cells(first, &d, why);
-    if (e == ERR_OK && d.cells_count > 1 && !d.is_recorded && first->default_cell[0] == '\0')
-        return settings_refuse(why, DEFAULT_CELL_MISSING);
-    return e == ERR_OK ? check_certificates(first, why) : e;
+    const struct process_cell *first = NULL;
+    for (const struct process_cell *c = p->cells; c < p->cells + p->count; c++) {
+        if (c->is_found && check_cell(c->config, why) != ERR_OK)
+            return ERR_INVALID;
+        if (first == NULL && cell_down_reason(c) == NULL && (c->has_member || cell_has_seats(c)))
+            first = c;
+    }
+    if (first != NULL)
+        return check_certificates(first, why);
+    return settings_refuse(why, "--dir: %.400s %s", p->config->dir,
+                           p->cells->wish == CELL_RUN ? "holds no member"
+                                                      : "is stopped, and no other cell can run");
 }
 
-static enum err check_cells(const struct config_cells *all, char *why)
+static enum err check_directories(const struct config_cells *all, const struct host_parts *parts,
+                                  char *why)
+{
+    static struct process p; /* it outlives a thread that hangs */
+    p = (struct process){.config = all->cells,
+                         .parts = parts,
+                         .cells = check_calloc(PORT_CELLS_MAX, sizeof *p.cells),
+                         .hosts_mutex = PTHREAD_MUTEX_INITIALIZER,
+                         .ending_fd = -1};
+    int status = process_check(&p, all->count);
+    enum err e =
+        status == COORDD_EXIT_OK ? check_loading(&p, why)
+        : status == COORDD_EXIT_MISMATCH
+            ? settings_refuse(why, "--dir: it belongs to another member or cell, as said above")
+            : settings_refuse(why, "the server would not start, for the reason above");
+    for (uint32_t i = 0; i < p.count; i++)
+        if (!p.cells[i].is_closed)
+            return e; /* its disk hangs, and its thread may still use all of this */
+    process_release_cells(&p);
+    free(p.cells);
+    free(p.cells_dir);
+    return e;
+}
+
+static enum err check_cells(const struct config_cells *all, const struct host_parts *parts,
+                            char *why)
 {
     const struct serve_config *first = all->cells;
     enum err e = ERR_OK;
@@ -145,13 +130,13 @@ static enum err check_cells(const struct config_cells *all, char *why)
             e = check_cell(c, why);
     }
     if (e == ERR_OK && first->dir[0] != '\0')
-        e = check_directories(all, why);
+        e = check_directories(all, parts, why);
     if (e == ERR_OK)
         say("%s: the settings are valid", first->file[0] != '\0' ? first->file : first->dir);
     return e;
 }
 
-enum err check_run(int argc, char **argv, char *why)
+enum err check_run(int argc, char **argv, const struct host_parts *parts, char *why)
 {
     static char option[] = "--config";
     char **words = check_calloc((size_t)argc + 2, sizeof *words);
@@ -163,7 +148,7 @@ enum err check_run(int argc, char **argv, char *why)
         words[count++] = argv[i];
     enum err e = config_cells_read(count, words, false, &all, why);
     if (e == ERR_OK) {
-        e = check_cells(&all, why);
+        e = check_cells(&all, parts, why);
         config_cells_release(&all);
     }
     free(words);

@@ -12,6 +12,7 @@
 
 #include "coordd/admin/cell_command.h"
 #include "coordd/admin/dev.h"
+#include "coordd/admin/export.h"
 #include "coordd/admin/init.h"
 #include "coordd/admin/new_epoch.h"
 #include "coordd/admin/verify.h"
@@ -70,6 +71,7 @@ static const char help_serve[] =
     "    --name NAME            its name in paths (default: local)\n"
     "    --wait TIME, --no-wait its wait for old leases at a founding (default: 60s).\n"
     "                           A cell that founds itself grants no longer lease\n"
+    "    --dev                  a server of `coordd dev`: doctor expects no backups\n"
     "    --compare-members 0    found the cell even if member lists differ (NAT)\n"
     "    --level-after TIME     raise the feature level this long after all members\n"
     "                           support a higher one, or `never` (default: 1h)\n"
@@ -183,6 +185,12 @@ static const char help_verify[] =
     "    other code means that one could not be checked.\n"
     "    FILE may be a pipe, or - for standard input; so may that of restore.\n";
 
+static const char help_export[] =
+    "coordd export BACKUP [PATH]\n"
+    "    Write the subtree PATH of a backup, or all of it, to standard output, for\n"
+    "    `coordctl import` or `coordctl diff`. Ephemeral nodes, transient nodes and\n"
+    "    leaders' values are left out. BACKUP may be a pipe, or - for standard input.\n";
+
 static int wrong_usage(const char *why)
 {
     /* The message quotes the user's input, which must not control the terminal. */
@@ -228,8 +236,7 @@ static int run_serve(int argc, char **argv, const struct host_parts *parts)
 static int run_check(int argc, char **argv, const struct host_parts *parts)
 {
     char why[SETTINGS_WHY_BYTES];
-    (void)parts;
-    return check_run(argc, argv, why) == ERR_OK ? COORDD_EXIT_OK : wrong_usage(why);
+    return check_run(argc, argv, parts, why) == ERR_OK ? COORDD_EXIT_OK : wrong_usage(why);
 }
 
 static int run_cell(int argc, char **argv, const struct host_parts *parts)
@@ -314,6 +321,15 @@ static int run_verify(int argc, char **argv, const struct host_parts *parts)
     return status;
 }
 
+static int run_export(int argc, char **argv, const struct host_parts *parts)
+{
+    (void)parts;
+    if (argc < 1 || argc > 2 || (argv[0][0] == '-' && argv[0][1] != '\0') ||
+        (argc == 2 && argv[1][0] != '/'))
+        return wrong_usage("export: expected a backup file, and maybe a path that begins with /");
+    return export_run(argv[0], argc == 2 ? argv[1] : "/");
+}
+
 static const struct subcommand {
     const char *name, *summary, *help;
     int (*run)(int argc, char **argv, const struct host_parts *parts);
@@ -329,6 +345,7 @@ static const struct subcommand {
     {"recover", "continue after the loss of a majority", help_recover, run_recover},
     {"dev", "run a development cell on this machine", help_dev, run_dev},
     {"verify", "check backups or data directories", help_verify, run_verify},
+    {"export", "write a subtree of a backup as an export", help_export, run_export},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -368,7 +385,7 @@ static void print_help(const char *topic, FILE *out)
         (void)fprintf(out, "usage: %s", c->help);
         return;
     }
-    (void)fputs("usage: coordd COMMAND [OPTION VALUE]...\n\n", out);
+    (void)fputs("usage: coordd COMMAND [OPTION VALUE]...\n", out);
     if (strcmp(topic, "help") == 0) {
         for (c = subcommands; c->name != NULL; c++)
             (void)fprintf(out, "%s\n", c->help);

@@ -28,7 +28,7 @@ int default_cell_choose(struct process *p)
             return refuse(c, "the directories were served with different default cells");
     }
     if (p->default_name[0] == '\0' && p->count > 1)
-        return refuse(first, DEFAULT_CELL_MISSING);
+        return refuse(first, "the first start with several cells needs the setting default_cell");
     return COORDD_EXIT_OK;
 }
 

@@ -8,8 +8,6 @@
 
 #include "coordd/main/process.h"
 
-#define DEFAULT_CELL_MISSING "the first start with several cells needs the setting default_cell"
-
 /* Takes the default's name from the setting default_cell, or else from the directories' records.
  * With neither, it refuses several cells, and leaves a single one to default_cell_admit. Call it
  * after the directories have been peeked at. */

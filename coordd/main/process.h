@@ -43,7 +43,10 @@ struct process_cell {
     void (*task)(struct process_cell *cell);
     atomic_bool is_done;
     struct store_identity peeked;
-    struct exposure exposure;
+    /* From cell_check: whether the directory has shown a member, its kind, and this server's seat,
+     * which is 0 if it is not known. */
+    bool has_member, is_byzantine;
+    uint32_t foreseen_seat;
     int status;
     bool is_peeked;
     bool is_closed;                 /* the host is closed or was never loaded, so it can be freed */
@@ -89,6 +92,10 @@ static inline bool cell_has_seats(const struct process_cell *c)
     return c->config->seating.seats_count > 0;
 }
 
+/* Adds `count` cells, whose settings begin at p->config, and those of cells_dir. It then judges the
+ * settings against the directories, and changes nothing. `coordd check` and process_start both
+ * begin with it. Returns an exit status, and logs any failure. */
+int process_check(struct process *p, uint32_t count);
 /* Loads `count` cells, whose settings begin at p->config, opens the port, and opens the cells.
  * Returns an exit status, and logs any failure. The caller frees the process's parts in any
  * case. */
@@ -103,10 +110,12 @@ void process_each(struct process *p, void (*task)(struct process_cell *cell));
 bool process_add(struct process *p, const struct serve_config *config);
 /* Replaces the host by an unloaded one with next_config. */
 bool cell_renew(struct process_cell *c);
-void cell_release(struct process_cell *c);
+/* Frees the cells, which must be closed. */
+void process_release_cells(struct process *p);
 
-/* These four wait for the disk. The first two set `status`. */
+/* These five wait for the disk. The first three set `status`, and are called in this order. */
 void cell_read_settings(struct process_cell *c);
+void cell_check(struct process_cell *c);
 void cell_load(struct process_cell *c);
 bool cell_peek(struct process_cell *c);
 void cell_close(struct process_cell *c);
@@ -127,6 +136,9 @@ bool cell_is_at(const struct process_cell *c, const char *address);
 uint32_t cell_own_seat(const struct process_cell *c);
 int cell_check_address(const struct process_cell *c);
 int cell_check_seat(const struct process_cell *c);
+
+/* With TLS, refuses a cell that gives this server the seat `own`, and not `seat`. */
+int cell_compare_seats(const struct process_cell *c, uint32_t own, uint32_t seat);
 
 /* Tells the port that the cell's state has changed. */
 void cell_publish(struct process_cell *c);

@@ -178,11 +178,7 @@ static int take_apart(struct process *p, int status)
         relay_flush();
         _exit(status);
     }
-    for (uint32_t i = 0; i < p->count; i++) {
-        cell_release(&p->cells[i]);
-        config_cell_free(p->cells[i].next_config);
-        free(p->cells[i].dir);
-    }
+    process_release_cells(p);
     port_free(p->port);
     reloader_free(p->reloader);
     tls_free(p->tls);

@@ -1,6 +1,6 @@
 /* startup.c - starts a process: turns the settings into open hosts.
  *
- *   peek -> load -> TLS -> the port -> open
+ *   peek -> check -> load -> TLS -> the port -> open
  *
  * The port is opened after the loading, because a server that cannot serve yet should refuse
  * clients rather than keep them waiting.
@@ -114,13 +114,13 @@ static void read_files(void *cell)
     (void)cell_file_read(c->dir, CELL_FILE_DEFAULT, c->recorded);
 }
 
-/* Reads the directory's small files and, in a shared process, its identity, before anything is
+/* Reads the directory's small files and its identity, before anything is
  * written. If it cannot be read, loading it will show the reason. */
 static void peek(struct process_cell *c)
 {
     c->is_closed = false;
     host_watch(c->host, read_files, c);
-    c->is_peeked = process_is_shared(c->process) && cell_peek(c);
+    c->is_peeked = cell_peek(c);
     c->is_closed = true;
 }
 
@@ -150,8 +150,20 @@ static void record(struct process_cell *c)
         host_watch(c->host, write_files, c);
 }
 
-static int load_all(struct process *p)
+static int take_verdict(struct process_cell *c)
 {
+    const struct process_cell *first = c->process->cells;
+    bool has_seats = !c->is_found && c->foreseen_seat != 0 && first->foreseen_seat != 0;
+    return c->status == COORDD_EXIT_OK && has_seats
+               ? cell_compare_seats(c, c->foreseen_seat, first->foreseen_seat)
+               : c->status;
+}
+
+int process_check(struct process *p, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (!process_add(p, &p->config[i]))
+            return COORDD_EXIT_OTHER;
     int status = supervisors_find_cells(p);
     if (status == COORDD_EXIT_OK)
         status = settle_each(p, configure);
@@ -165,8 +177,14 @@ static int load_all(struct process *p)
         status = settle_each(p, default_cell_admit);
     if (status != COORDD_EXIT_OK)
         return status;
+    process_each(p, cell_check);
+    return settle_each(p, take_verdict);
+}
+
+static int load_all(struct process *p)
+{
     process_each(p, cell_load);
-    status = settle_each(p, identify_loaded);
+    int status = settle_each(p, identify_loaded);
     if (status == COORDD_EXIT_OK)
         process_each(p, record);
     return status;
@@ -319,10 +337,9 @@ static int open_port(struct process *p, const struct process_cell *first)
 
 int process_start(struct process *p, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++)
-        if (!process_add(p, &p->config[i]))
-            return COORDD_EXIT_OTHER;
-    int status = load_all(p);
+    int status = process_check(p, count);
+    if (status == COORDD_EXIT_OK)
+        status = load_all(p);
     if (status != COORDD_EXIT_OK)
         return status;
     const struct process_cell *first = choose_first(p);

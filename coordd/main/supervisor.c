@@ -109,6 +109,7 @@ static void start(struct process_cell *c)
     cell_read_settings(c);
     if (!hand_over(p, &c->supervisor, renew))
         return;
+    cell_check(c);
     cell_load(c);
     if (c->status == COORDD_EXIT_OK && !hand_over(p, &c->supervisor, admit))
         return;
@@ -203,7 +204,7 @@ static void add_found(void *process)
     c->wish = CELL_REMOVE;
 }
 
-bool supervisor_takes_entry(const struct dirent *entry)
+static bool takes_entry(const struct dirent *entry)
 {
     return entry->d_name[0] != '.' && entry->d_type != DT_REG &&
            strcmp(entry->d_name, "lost+found") != 0;
@@ -216,7 +217,7 @@ static bool find(struct process *p)
         return false;
     for (const struct dirent *entry; !p->is_ending && (entry = readdir(listing)) != NULL;) {
         p->found = cell_file_path(p->cells_dir, entry->d_name);
-        if (!supervisor_takes_entry(entry) || is_kept(p, p->found.text))
+        if (!takes_entry(entry) || is_kept(p, p->found.text))
             continue;
         if (p->port == NULL)
             add_found(p);

@@ -17,8 +17,4 @@ void keepers_look(struct process *p);
 /* Stops the supervisors. A cell whose supervisor does not end in time gets a fault. */
 void keepers_stop(struct process *p);
 
-/* Returns whether an entry of cells_dir is the directory of a cell. */
-struct dirent;
-bool supervisor_takes_entry(const struct dirent *entry);
-
 #endif

@@ -33,6 +33,19 @@ static int conclude(enum store_result result, const char *why)
     return exit_for_store(result);
 }
 
+int seat_check_identity(const struct serve_config *config, const struct store_identity *own)
+{
+    if (own->byzantine)
+        LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
+                  log_text("so", "serve it without --members"));
+    else if (!config->seating.in_memory && strcmp(own->cell_name, config->seating.name) != 0)
+        LOG_ERROR("seats", log_text("text", "the directory's cell has another name"),
+                  log_text("name", own->cell_name), log_text("so", "give that name with --name"));
+    else
+        return COORDD_EXIT_OK;
+    return COORDD_EXIT_MISMATCH;
+}
+
 bool seat_directory_has_member(const struct serve_config *config)
 {
     if (config->seating.in_memory)
@@ -232,7 +245,8 @@ static int begin_epoch(const struct serve_config *config, const struct store_opt
         salvage_init(&n.salvage, info != NULL ? b->state : state_new(config->cell),
                      info != NULL ? info->about : slice_of(NULL, 0));
     b->state = NULL;
-    n.salvage.stored_level = LEVEL_LATEST;
+    n.salvage.stored_level = info != NULL ? 0 : f->level;
+    n.holds_level = info != NULL && info->level_hold;
     const char *address = config->seating.seats[config->seating.own].address;
     if (unusable != NULL || new_epoch_plan(&n, address) != COORDD_EXIT_OK) {
         (void)snprintf(f->why, sizeof f->why, "%s", unusable != NULL ? unusable : n.why);

@@ -8,6 +8,9 @@
 
 /* Returns the cell's id and name, from the settings. */
 struct store_identity seat_identity(const struct serve_config *config);
+/* Checks that the directory's cell fits the settings, which one from `coordd init` may not. The
+ * operator must learn of a mismatch before the seat has to replace a lost directory. */
+int seat_check_identity(const struct serve_config *config, const struct store_identity *own);
 /* Returns whether the directory holds a member. On disk, any file of a member counts, because
  * damage must not pass for an empty directory. */
 bool seat_directory_has_member(const struct serve_config *config);
@@ -29,6 +32,7 @@ bool seat_is_misplaced(const struct serve_config *config, const struct cell_memb
 struct founding {
     struct seat_backup backup; /* in: as reported; out: the newest backup */
     bool only_reads, is_ordered, skips_wait;
+    uint32_t level;                /* that all seats support; a backup's own level comes first */
     struct seat_contents contents; /* out */
     struct backup_names names;     /* out */
     struct founding_status status; /* set once `done` is true */

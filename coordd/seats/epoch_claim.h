@@ -6,6 +6,11 @@
 #include "coordd/host/host.h"
 #include "coordd/seats/epoch_poll.h"
 
+/* Clients show only 160 bytes of the text, which is too little for the remedies. */
+#define EPOCH_COPY_TEXT(obstacle)                                          \
+    "vote withheld: this data directory is a copy, and " obstacle "; see " \
+    "\"Copies of all directories\" in the manual"
+
 /* The owner zeroes this struct, and sets the first group of fields. */
 struct epoch_claim {
     struct host *host;                 /* borrowed */
@@ -14,7 +19,8 @@ struct epoch_claim {
     uint64_t later_epoch;              /* see later_epoch_find; taken by epoch_claim_begin */
 
     struct epoch_poll epoch_poll;
-    bool has_host; /* true from epoch_claim_begin to epoch_claim_pause */
+    struct cell_config listed; /* the member list at the last look */
+    bool has_host;             /* true from epoch_claim_begin to epoch_claim_pause */
     bool has_rival;
     /* knows_served: the epoch is marked as served. has_told_served: a round of questions has told
      * the others so, or the mark was there at epoch_claim_begin. */

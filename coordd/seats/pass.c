@@ -75,6 +75,7 @@ void pass_fill_report(const struct pass *p, const struct seat_report *own,
     m->backup_slot = own->backup.slot;
     m->epoch = own->epoch;
     m->leads = own->leads;
+    m->level = LEVEL_LATEST;
     m->order = own->order;
     m->wall_ms = (uint64_t)clock_wall_ms();
     m->backup_name = (char *)(uintptr_t)names->newest;
@@ -110,6 +111,7 @@ static void take_report(struct pass *p, uint32_t index, struct slice bytes)
         p->seats[index].founded = m->standing != NULL && m->standing->founded;
         p->seats[index].served = m->standing == NULL || m->standing->served;
         p->seats[index].wait_ms = m->wait_ms;
+        p->seats[index].level = m->level;
         struct backup_names *names = &p->seats[index].names;
         (void)snprintf(names->newest, sizeof names->newest, "%s", m->backup_name);
         (void)snprintf(names->fullest, sizeof names->fullest, "%s", m->fullest_name);
@@ -146,6 +148,14 @@ bool pass_poll(struct pass *p)
         complete &= s->call == NULL;
     }
     return complete;
+}
+
+uint32_t pass_lowest_level(const struct pass *p)
+{
+    uint32_t lowest = LEVEL_LATEST;
+    for (uint32_t i = 0; i < p->config->seating.seats_count; i++)
+        lowest = p->seats[i].level < lowest ? p->seats[i].level : lowest;
+    return lowest;
 }
 
 void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes)

@@ -16,6 +16,7 @@ struct pass_seat {
     struct unary *call;        /* owned; NULL: none is under way */
     bool founded, served;      /* facts about the seat's epoch */
     uint32_t wait_ms;
+    uint32_t level; /* the highest that its program supports; 0: it has not told */
     struct backup_names names;
     char why[PASS_WHY_BYTES]; /* why the seat gave no usable answer */
 };
@@ -38,6 +39,8 @@ void pass_fill_report(const struct pass *p, const struct seat_report *own,
 void pass_begin(struct pass *p);
 /* Collects answers, and returns true once `reports` is complete. */
 bool pass_poll(struct pass *p);
+/* Returns the lowest feature level in the seats' last reports, or 0 if one has told none. */
+uint32_t pass_lowest_level(const struct pass *p);
 /* Lists the seats in `mask` and what they answered, for the log. */
 void pass_describe(const struct pass *p, uint32_t mask, char *text, size_t text_bytes);
 

@@ -121,7 +121,8 @@ static void become_empty(struct seating *m)
         .backup.rank = m->config.backup.dir[0] != '\0' ? SEAT_BACKUP_UNREAD : 0};
     m->order = (struct order){0};
     unary_serve(m->cell, UNARY_EXECUTE, order_take, &m->order);
-    port_cell_explain(m->cell, "this server is empty, and looks for its leader");
+    port_cell_explain_for(m->cell, REASON_SEAT_EMPTY,
+                          "this server is empty, and looks for its leader");
     LOG_INFO("empty", log_number("seat", m->config.seat), log_text("listen", m->listen));
     restart_times(m);
     pause_for(m, 0);
@@ -318,7 +319,10 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
     m->listen = listen;
     apply_settings(m);
     if (m->is_loaded && host_identity(m->host)->byzantine) {
-        status = open_host(m);
+        if (host_loaded(m->host)->is_copy)
+            m->originals = originals_new(cell, host_members(m->host), host_identity(m->host)->self);
+        else
+            status = open_host(m);
     } else if (m->is_loaded) {
         seating_answer(m, cell);
         become_member(m);
@@ -335,13 +339,13 @@ int seating_open(struct seating *m, struct port *port, struct port_cell *cell,
 
 /* Pauses, and logs why this server waits, at most once in TELL_EVERY_MS. Clients that come to an
  * empty server are told the reason too. */
-static void wait_because(struct seating *m, const char *text, const char *so)
+static void wait_because(struct seating *m, enum reason reason, const char *text, const char *so)
 {
     char explanation[RPC_WHY_BYTES];
     if (!m->is_open) {
         (void)snprintf(explanation, sizeof explanation, "this server is empty, and waits: %.200s",
                        text);
-        port_cell_explain(m->cell, explanation);
+        port_cell_explain_for(m->cell, reason, explanation);
         memcpy(m->order.awaited, explanation, sizeof explanation);
     }
     if (clock_now_ns() >= m->tell_ns) {
@@ -361,7 +365,7 @@ static void wait_for_seats(struct seating *m, uint32_t mask)
         has_leader |= m->pass.reports[i].leads;
     }
     pass_describe(&m->pass, mask, text, sizeof text);
-    wait_because(m, mask != 0 ? text : "all seats are members, and none leads",
+    wait_because(m, REASON_SEAT_EMPTY, mask != 0 ? text : "all seats are members, and none leads",
                  has_leader     ? "a new epoch serves clients when all seats have joined"
                  : has_survivor ? "if a majority has lost its data, run "
                                   "`coordd recover --force` on the best survivor"
@@ -373,6 +377,7 @@ static void begin_founding(struct seating *m, bool only_reads)
     enum seat_order order = seat_order_of(&m->seat, m->pass.reports);
     m->founding = (struct founding){.backup = m->seat.own.backup,
                                     .only_reads = only_reads,
+                                    .level = pass_lowest_level(&m->pass),
                                     .is_ordered = order != ORDER_NONE,
                                     .skips_wait = order == ORDER_FOUND_WITHOUT_WAIT};
     begin_task(m, seating_task_found);
@@ -380,11 +385,12 @@ static void begin_founding(struct seating *m, bool only_reads)
 
 /* Waits instead of founding. If a founding is allowed, it rereads the backups now and then, because
  * one that is copied to this seat may end the wait. */
-static void postpone_founding(struct seating *m, const char *text, const char *so)
+static void postpone_founding(struct seating *m, enum reason reason, const char *text,
+                              const char *so)
 {
     bool is_allowed = m->seat.founding != FOUNDING_NEVER ||
                       seat_order_of(&m->seat, m->pass.reports) != ORDER_NONE;
-    wait_because(m, text, so);
+    wait_because(m, reason, text, so);
     if (!is_allowed && m->config.backup.dir[0] != '\0')
         m->seat.own.backup.rank = SEAT_BACKUP_UNREAD; /* the next order reads them again */
     if (is_allowed && clock_now_ns() >= m->reread_ns)
@@ -402,7 +408,7 @@ static void wait_for_clocks(struct seating *m, uint32_t mask)
         m->pass.reports[i].backup.rank != 0 ? "has the newest backup" : "could found the cell",
         m->pass.reports[i].clock_unset ? "is not set: it is before this program's build date"
                                        : "is not within 30 s of those of a majority of the seats");
-    postpone_founding(m, text, "the cell is founded when the clocks are set");
+    postpone_founding(m, REASON_SEAT_EMPTY, text, "the cell is founded when the clocks are set");
 }
 
 static void wait_for_choice(struct seating *m, struct seat_decision d)
@@ -416,7 +422,7 @@ static void wait_for_choice(struct seating *m, struct seat_decision d)
                    seats[d.fullest].id, count, count == 1 ? "" : "s",
                    m->pass.seats[d.fullest].names.fullest, seats[d.newest].id,
                    m->pass.reports[d.newest].contents.size, m->pass.seats[d.newest].names.newest);
-    postpone_founding(m, text, EPOCH_ADVICE_ON_BACKUPS);
+    postpone_founding(m, REASON_SEAT_EMPTY, text, EPOCH_ADVICE_ON_BACKUPS);
     (void)snprintf(m->order.awaited, sizeof m->order.awaited, "%.255s", text);
     m->order.needs_choice = true;
 }
@@ -426,7 +432,8 @@ static void wait_for_operator(struct seating *m)
     const struct serve_config *c = &m->config;
     char so[2 * TEXT_BYTES];
     if (m->seat.founding == FOUNDING_BACKUP) {
-        postpone_founding(m, "all seats are empty, none has a backup, and founding = backup",
+        postpone_founding(m, REASON_ALL_SEATS_EMPTY,
+                          "all seats are empty, none has a backup, and founding = backup",
                           "check the mounts; then copy a scheduled backup to a seat's backup_dir, "
                           "or run `coordctl found`");
         return;
@@ -444,7 +451,7 @@ static void wait_for_operator(struct seating *m)
         : has_tls ? " --old-stopped"
                   : "",
         c->file, names_keys ? " --tls-dir " : "", names_keys ? c->tls.dir : "");
-    postpone_founding(m, "all seats are empty, and founding = never", so);
+    postpone_founding(m, REASON_ALL_SEATS_EMPTY, "all seats are empty, and founding = never", so);
 }
 
 /* Waits, and returns true, if the cell runs on a server that is not among the seats. All seats can
@@ -460,7 +467,7 @@ static bool is_overlooking(struct seating *m)
     m->seat.own.phase = SEAT_EMPTY;
     memset(m->seat.seen, 0, sizeof m->seat.seen);
     m->order = (struct order){.seats = SEATS_HAVE_CELL};
-    wait_because(m, text, "give this server the cell's present settings");
+    wait_because(m, REASON_SEAT_EMPTY, text, "give this server the cell's present settings");
     return true;
 }
 
@@ -535,7 +542,7 @@ static void take_answer(struct seating *m)
         end(m, COORDD_EXIT_REFUSED);
         break;
     default:
-        wait_because(m, m->answer.why, "this server asks the leader again");
+        wait_because(m, REASON_SEAT_EMPTY, m->answer.why, "this server asks the leader again");
     }
 }
 
@@ -589,7 +596,8 @@ static void end_task(struct seating *m)
         m->seat.own.contents = m->founding.contents;
         m->names = m->founding.names;
         if (m->founding.why[0] != '\0')
-            wait_because(m, m->founding.why, "the cell is not founded until that is corrected");
+            wait_because(m, REASON_SEAT_EMPTY, m->founding.why,
+                         "the cell is not founded until that is corrected");
         pause_for(m, m->founding.why[0] != '\0' ? OBSTACLE_MS : 0);
     }
 }
@@ -621,6 +629,23 @@ static void end_pause(struct seating *m, int64_t now_ns)
 
 /* ---- the loop ---- */
 
+static void stop_asking_originals(struct seating *m)
+{
+    originals_free(m->originals);
+    m->originals = NULL;
+}
+
+static void await_originals(struct seating *m, int64_t now_ns)
+{
+    if (!originals_poll(m->originals, now_ns))
+        return;
+    stop_asking_originals(m);
+    positions_save(host_loaded(m->host)->positions, slice_of(NULL, 0));
+    int status = open_host(m);
+    if (status != COORDD_EXIT_OK)
+        end(m, status);
+}
+
 int64_t seating_wake_at_ns(const struct seating *m)
 {
     return ns_min(m->activity == PAUSING && seating_has_seats(m) ? m->due_ns : NEVER_NS,
@@ -629,6 +654,8 @@ int64_t seating_wake_at_ns(const struct seating *m)
 
 void seating_step(struct seating *m, int64_t now_ns)
 {
+    if (m->originals != NULL)
+        await_originals(m, now_ns);
     if (m->activity == ENDED)
         return;
     struct scope *outer = scope_enter(&m->scope);
@@ -658,6 +685,7 @@ void seating_stop(struct seating *m)
         LOG_ERROR("memory", log_text("text", "the server stops before its directory is written"));
         host_fail(m->host, COORDD_EXIT_OTHER);
     }
+    stop_asking_originals(m);
     epoch_claim_pause(&m->claim, STANCE_STOPPED);
     m->activity = ENDED;
     if (m->cell != NULL)

@@ -12,6 +12,7 @@
 #include "coordd/replica/member_policy.h"
 #include "coordd/seats/later_epoch.h"
 #include "coordd/storage/stage.h"
+#include "libcoord/base/check.h"
 
 enum {
     /* `coordd recover` is refused after this many reviews in a row have found a leader. One is not
@@ -33,20 +34,11 @@ bool seating_list_seats(struct seating *m, const struct seat_report *reports)
     return host_set_seats(m->host, &seats);
 }
 
-/* Checks that the directory's cell fits the settings, which one from `coordd init` may not. The
- * operator must learn of a mismatch before the seat has to replace a lost directory. */
 static int check_member(struct seating *m)
 {
-    const char *name = host_identity(m->host)->cell_name;
-    if (!seating_list_seats(m, NULL))
-        LOG_ERROR("seats", log_text("text", "this kind of cell has no seats"),
-                  log_text("so", "serve it without --members"));
-    else if (!m->config.seating.in_memory && strcmp(name, m->config.seating.name) != 0)
-        LOG_ERROR("seats", log_text("text", "the directory's cell has another name"),
-                  log_text("name", name), log_text("so", "give that name with --name"));
-    else
-        return COORDD_EXIT_OK;
-    return COORDD_EXIT_MISMATCH;
+    int status = seat_check_identity(&m->config, host_identity(m->host));
+    CHECK(status != COORDD_EXIT_OK || seating_list_seats(m, NULL));
+    return status;
 }
 
 static int load_member(struct seating *m)

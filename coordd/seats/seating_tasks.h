@@ -9,6 +9,7 @@
 #include "coordd/os/scope.h"
 #include "coordd/seats/epoch_claim.h"
 #include "coordd/seats/order.h"
+#include "coordd/seats/originals.h"
 #include "coordd/seats/pass.h"
 #include "coordd/seats/review.h"
 #include "coordd/seats/seating.h"
@@ -31,6 +32,7 @@ struct seating {
     struct pass pass;
     struct order order;
     struct epoch_claim claim;
+    struct originals *originals;  /* owned; NULL unless a Byzantine copy waits */
     struct backup_names names;    /* this seat's, while it is empty */
     uint32_t differed, differing; /* seats with other settings: in the last pass; in the last two */
     /* A server that may be empty has asked since the last pass began. Only for a seat on disk. */

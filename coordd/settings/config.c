@@ -334,6 +334,7 @@ static enum err parse_serve(int argc, char **argv, struct reading r, struct serv
         {"slow_round_ms", SETTING_NUMBER, true, &slow_ms, 0, LEASE_MS_MAX},
         {"disk_timeout_ms", SETTING_NUMBER, true, &disk_ms, 0, DISK_TIMEOUT_MS_MAX},
         {.key = "backup_dir", .kind = SETTING_PATH, .in_file = true, .value = c.backup.dir},
+        {.key = "dev", .kind = SETTING_FLAG, .value = &c.is_dev},
         {"backup_every", SETTING_DURATION, true, &c.backup.every_ms, 1000, BACKUP_EVERY_MS_MAX},
         {"backup_keep", SETTING_NUMBER, true, &c.backup.keep, 1, BACKUP_KEEP_MAX},
         {.key = "audit", .kind = SETTING_TEXT, .in_file = true, .value = audit},

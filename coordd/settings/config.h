@@ -73,6 +73,7 @@ struct serve_config {
     char **argv; /* borrowed: what the settings were read from */
     uint64_t level_after_ms;
     bool level_hold;
+    bool is_dev;               /* a server of `coordd dev` */
     const char *join_address;  /* borrowed; NULL unless the command is `coordd join` */
     uint64_t join_state_bytes; /* the expected size of the first snapshot; 0: unknown */
 };

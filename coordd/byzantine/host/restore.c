@@ -222,6 +222,8 @@ static int restore(struct new_epoch *n, const struct byzantine_restore *c,
     hex_encode(&key_set->start, FINGERPRINT_BYTES, fingerprint);
     say("Done: member %u of Byzantine cell %s (%s), epoch %" PRIu64 ".", n->identity.self, cell,
         n->identity.cell_name, c->epoch);
+    say("It starts only with admitted.txt in its tls_dir: your list of users, or the line "
+        "`everybody`.");
     say("Next: restore the other members. All five must print the fingerprint %s.", fingerprint);
     return status;
 }

@@ -68,6 +68,7 @@ int byzantine_server_new(const struct engine_start *start, struct engine **ret)
     struct bft_replica *replica;
     struct keys *keys = NULL;
     const char *why = "";
+    start_warn_of_settings(start->settings);
     int status = start_check_settings(start->settings);
     if (status == COORDD_EXIT_OK)
         status = start_read_keys(start->settings, start->config->self, &keys, config.founders);

@@ -20,6 +20,18 @@ static int refuse(const char *text)
 
 int start_check_settings(const struct serve_config *s)
 {
+    if (s->neighbours_count > 0)
+        return refuse("--dir: a Byzantine cell needs a process of its own");
+    if (s->tls.has_mode && s->tls.mode != TLS_REQUIRE)
+        return refuse("tls: a Byzantine cell requires TLS; set tls = require, or leave it out");
+    if (s->tls.members.count > 0)
+        return refuse("tls_members: a Byzantine cell takes only the certificates of `coordctl cert "
+                      "new --byzantine`; leave it out");
+    return COORDD_EXIT_OK;
+}
+
+void start_warn_of_settings(const struct serve_config *s)
+{
     const struct {
         const char *key;
         bool is_set;
@@ -29,19 +41,11 @@ int start_check_settings(const struct serve_config *s)
         {"heartbeat_ms", s->heartbeat_ms != 0},
         {"trust_clocks", s->distrusts_clocks},
     };
-    if (s->neighbours_count > 0)
-        return refuse("--dir: a Byzantine cell needs a process of its own");
-    if (s->tls.has_mode && s->tls.mode != TLS_REQUIRE)
-        return refuse("tls: a Byzantine cell requires TLS; set tls = require, or leave it out");
-    if (s->tls.members.count > 0)
-        return refuse("tls_members: a Byzantine cell takes only the certificates of `coordctl cert "
-                      "new --byzantine`; leave it out");
     for (size_t i = 0; i < sizeof unused / sizeof unused[0]; i++) {
         if (unused[i].is_set)
             LOG_WARNING("configuration", log_text("setting", unused[i].key),
                         log_text("text", "a Byzantine cell ignores this setting"));
     }
-    return COORDD_EXIT_OK;
 }
 
 static int refuse_files(const char *why, uint32_t self)

@@ -6,9 +6,10 @@
 #include "coordd/byzantine/host/keys.h"
 #include "coordd/settings/config.h"
 
-/* Refuses the settings that a Byzantine cell cannot have, and warns of those that only Paxos
- * uses. */
+/* Refuses the settings that a Byzantine cell cannot have. */
 int start_check_settings(const struct serve_config *settings);
+/* Warns of the settings that only Paxos uses. */
+void start_warn_of_settings(const struct serve_config *settings);
 /* Reads the member's key and the founders' keys from tls_dir. The caller frees *ret_keys. */
 int start_read_keys(const struct serve_config *settings, uint32_t self, struct keys **ret_keys,
                     struct bft_key ret_founders[BFT_MEMBERS]);

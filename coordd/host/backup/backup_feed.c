@@ -125,14 +125,15 @@ static bool has_caught_up(const struct backup_feed *f, const struct replica_view
            view->applied >= f->minimum.slot && view->revision >= f->minimum.revision;
 }
 
-static void ask_for_checkpoint(struct backup_feed *f, uint64_t slot)
+static void ask_for_checkpoint(struct backup_feed *f, const struct replica_view *view)
 {
     const struct store_identity *own = f->host->identity;
     struct driver *d = f->host->driver;
 
     f->info = (struct backup_info){.member = own->self,
                                    .epoch = engine_members(d->engine)->epoch,
-                                   .slot = slot,
+                                   .slot = view->applied,
+                                   .level_hold = view->level_hold,
                                    .time_ms = (uint64_t)clock_wall_ms()};
     f->last = false;
     memcpy(f->info.cell, own->cell, sizeof f->info.cell);
@@ -155,7 +156,7 @@ static const char *advance(struct backup_feed *f)
     if (f->phase == FEED_CATCHING_UP)
         fix_current_slot(f, &view);
     if (f->phase == FEED_CATCHING_UP && has_caught_up(f, &view))
-        ask_for_checkpoint(f, view.applied);
+        ask_for_checkpoint(f, &view);
     if (f->phase == FEED_SAVING && view.checkpoint >= f->info.slot) {
         f->token = BACKUP_TOKEN | ++f->host->tokens_count;
         enter(f, FEED_WANTS_CHUNK);

@@ -14,18 +14,12 @@
 #include <unistd.h>
 
 #include "coordd/contract/cell_config.h"
+#include "coordd/host/backup/backup_nodes.h"
 #include "coordd/storage/access.h"
+#include "libcoord/base/check.h"
 #include "libcoord/files/durable.h"
 
 #define SUFFIX_FORMAT "%Y%m%dT%H%M%SZ.backup"
-
-/* Times are Unix seconds; 0: none. */
-struct backup_times {
-    uint32_t count;
-    time_t oldest; /* other than the reference time */
-    time_t newest; /* not later than the reference time */
-    time_t next;   /* the first after the reference time */
-};
 
 static bool failed(const char *doing, const char *path, char *why)
 {
@@ -41,8 +35,7 @@ void backup_folder_init(struct backup_folder *f, const char *dir, const struct s
     if (epoch > CELL_EPOCH_FIRST)
         (void)snprintf(later, sizeof later, "-e%" PRIu64, epoch);
     hex_encode(own->cell, sizeof own->cell, cell);
-    f->dir = dir;
-    f->seat = seat;
+    *f = (struct backup_folder){.dir = dir, .seat = seat};
     (void)snprintf(f->prefix, sizeof f->prefix, "%s-%s-m%" PRIu32 "%s-", own->cell_name, cell, seat,
                    later);
     (void)snprintf(f->partial, sizeof f->partial, "%s/.%s-m%" PRIu32 "%s.partial", dir, cell, seat,
@@ -98,28 +91,51 @@ static time_t time_of(const struct backup_folder *f, const char *name)
     return strcmp(path + strlen(f->dir) + 1, name) == 0 ? when : 0;
 }
 
-static bool survey(const struct backup_folder *f, time_t reference, struct backup_times *s)
+static int compare_times(const void *a, const void *b)
+{
+    const struct backup_known *x = a, *y = b;
+    return (x->when > y->when) - (x->when < y->when);
+}
+
+/* Brings f->known up to date. A file that stays keeps its hash. */
+static bool survey(struct backup_folder *f)
 {
     DIR *listing = opendir(f->dir);
+    struct backup_known *all = NULL;
+    size_t count = 0;
 
-    *s = (struct backup_times){0};
     if (listing == NULL)
         return false;
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
-        time_t when = time_of(f, entry->d_name);
-
-        if (when <= 0)
+        const struct backup_known file = {.when = time_of(f, entry->d_name)}, *before = NULL;
+        if (file.when <= 0)
             continue;
-        s->count++;
-        if (when != reference && (s->oldest == 0 || when < s->oldest))
-            s->oldest = when;
-        if (when <= reference && when > s->newest)
-            s->newest = when;
-        if (when > reference && (s->next == 0 || when < s->next))
-            s->next = when;
+        if (f->known_count > 0)
+            before = bsearch(&file, f->known, f->known_count, sizeof file, compare_times);
+        all = check_realloc(all, (count + 1) * sizeof *all);
+        all[count++] = before != NULL ? *before : file;
     }
     (void)closedir(listing);
+    if (count > 0)
+        qsort(all, count, sizeof *all, compare_times);
+    free(f->known);
+    f->known = all;
+    f->known_count = count;
     return true;
+}
+
+/* Returns the number of files that are not later than `now`. */
+static size_t count_until(const struct backup_folder *f, time_t now)
+{
+    size_t count = 0;
+    while (count < f->known_count && f->known[count].when <= now)
+        count++;
+    return count;
+}
+
+void backup_folder_release(struct backup_folder *f)
+{
+    free(f->known);
 }
 
 bool backup_folder_create(const struct backup_folder *f, char *why)
@@ -146,11 +162,10 @@ void backup_folder_restrict(const struct backup_folder *f,
     (void)closedir(listing);
 }
 
-uint64_t backup_folder_newest(const struct backup_folder *f, uint64_t now_ms)
+uint64_t backup_folder_newest(struct backup_folder *f, uint64_t now_ms)
 {
-    struct backup_times s;
-
-    return survey(f, (time_t)(now_ms / 1000), &s) ? (uint64_t)s.newest * 1000 : 0;
+    size_t count = survey(f) ? count_until(f, (time_t)(now_ms / 1000)) : 0;
+    return count > 0 ? (uint64_t)f->known[count - 1].when * 1000 : 0;
 }
 
 bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
@@ -160,23 +175,38 @@ bool backup_folder_publish(const struct backup_folder *f, uint64_t time_ms,
     return durable_rename(AT_FDCWD, f->partial, path) || failed("create", path, why);
 }
 
-/* Returns the time of the backup to delete next. The first file dated in the future counts as being
- * as old as it is ahead. Otherwise the files of a clock that was once wrong would stay for good, in
- * place of newer backups. */
-static time_t first_to_delete(const struct backup_times *s, time_t now)
-{
-    return s->next != 0 && s->next - now > now - s->oldest ? s->next : s->oldest;
-}
-
-bool backup_folder_prune(const struct backup_folder *f, uint64_t time_ms, uint32_t keep, char *why)
+static uint64_t hash_at(struct backup_folder *f, size_t index)
 {
     char path[BACKUP_PATH_BYTES];
-    time_t now = (time_t)(time_ms / 1000);
+    struct backup_known *file = &f->known[index];
+    path_of(f, file->when, path);
+    if (file->nodes_hash == 0 && !f->is_stopping)
+        f->is_stopping = !backup_nodes_hash(f->feed, path, &file->nodes_hash);
+    return file->nodes_hash;
+}
 
-    for (struct backup_times s; survey(f, now, &s);) {
-        if (s.count <= keep)
+/* Returns the index of the backup to delete next. The first file dated in the future counts as
+ * being as old as it is ahead. Otherwise the files of a clock that was once wrong would stay for
+ * good, in place of newer backups. */
+static size_t first_to_delete(struct backup_folder *f, time_t now)
+{
+    const size_t past = count_until(f, now);
+    const time_t oldest = f->known[0].when;
+    for (size_t i = past; i > 1; i--)
+        if (hash_at(f, i - 1) != 0 && hash_at(f, i - 2) == f->known[i - 1].nodes_hash)
+            return i - 2;
+    return past < f->known_count && f->known[past].when - now > now - oldest ? past : 0;
+}
+
+bool backup_folder_prune(struct backup_folder *f, uint64_t time_ms, uint32_t keep, char *why)
+{
+    char path[BACKUP_PATH_BYTES];
+    while (survey(f)) {
+        if (f->known_count <= keep)
             return true;
-        path_of(f, first_to_delete(&s, now), path);
+        path_of(f, f->known[first_to_delete(f, (time_t)(time_ms / 1000))].when, path);
+        if (f->is_stopping)
+            return true; /* the comparison is incomplete */
         if (unlink(path) != 0)
             return failed("delete", path, why);
     }

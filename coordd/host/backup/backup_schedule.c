@@ -112,6 +112,7 @@ struct backup_schedule *backup_schedule_new(struct backup_host *host,
     s->status.every_ms = config->every_ms;
     backup_folder_init(&s->folder, config->dir, host->identity,
                        cell_seat(list, host->identity->self), list->epoch);
+    s->folder.feed = &s->feed;
     if (worker_start(&s->feed.worker, "coordd-backup", run, s))
         return s;
     free(s);
@@ -120,8 +121,10 @@ struct backup_schedule *backup_schedule_new(struct backup_host *host,
 
 void backup_schedule_free(struct backup_schedule *s)
 {
-    if (s != NULL)
-        backup_feed_stop(&s->feed);
+    if (s == NULL)
+        return;
+    backup_feed_stop(&s->feed);
+    backup_folder_release(&s->folder);
     free(s);
 }
 

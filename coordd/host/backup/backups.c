@@ -61,6 +61,7 @@ struct backups *backups_new(struct driver *driver, const struct store *store,
     b->host.reserve = store_reserve(store);
     b->host.dir = config->dir;
     b->status.every_ms = config->backup.every_ms;
+    b->status.is_dev = config->is_dev;
     b->download = backup_download_new(&b->host);
     driver->intercept = intercept;
     driver->intercept_context = b;

@@ -115,6 +115,21 @@ class Backups(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("recovered.backup: Input/output error", done.stderr)
 
+    def test_a_restored_member_does_not_start_without_a_list_of_users(self):
+        new = Restored(self.file, self.epoch, "--no-wait")
+        self.addCleanup(new.close)
+        new.init()
+        server = new.server(1)
+        os.unlink(server.directory + "/tls/admitted.txt")
+        done = cell.run([cell.COORDD, "check", "--dir", server.directory])
+        self.assertEqual((done.returncode, "admitted.txt is missing" in done.stderr), (2, True), done.stderr)
+        new.launch(server)
+        self.assertEqual(server.wait(), 21)
+        self.assertRegex(server.said(), "admitted.txt: No such file.*restored.*the line `everybody`")
+        new.admit("everybody\n", 1)
+        new.launch(server)
+        server.wait_started()
+
     def test_members_of_two_epochs_name_the_remedy(self):
         new = Restored(self.file, self.epoch, epochs={2: self.epoch + 1})
         self.addCleanup(new.close)

@@ -32,6 +32,12 @@ class Closed(unittest.TestCase):
         own.wait_agree()
 
     def test_the_backup_of_an_open_cell_is_restored_closed(self):
+        backup = release.unpack(self, release.V0_12) / "byzantine/cell.backup"
+        own = self.enterContext(byzantine.Restored(str(backup), int(time.time()), "--no-wait"))
+        cell.until(lambda: own.ctl("level", "raise").returncode == 0, 20, "the level is the latest")
+        self.assert_closed(own)
+
+    def test_a_backup_of_the_last_release_is_restored_without_its_leaders_value(self):
         OLD.build()
         old = self.enterContext(byzantine.Byzantine(program=OLD.coordd))
         old.ok("put", "/setting", "1")
@@ -40,8 +46,6 @@ class Closed(unittest.TestCase):
         old.kill_all()
         own = self.enterContext(byzantine.Restored(old.top + "/cell.backup", int(time.time()) + 1, "--no-wait"))
         self.assertEqual([own.ok("get", "-o", "raw", path) for path in ("/setting", "/primary")], ["1", ""])
-        cell.until(lambda: own.ctl("level", "raise").returncode == 0, 20, "the level is the latest")
-        self.assert_closed(own)
 
     def test_a_founder_of_the_last_release_takes_no_part(self):
         OLD.build()

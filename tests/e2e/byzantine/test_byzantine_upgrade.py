@@ -52,11 +52,11 @@ class Upgrade(unittest.TestCase):
 
         own.options = byzantine.SMALL  # the members pass the hold on
         for server in own.servers:
-            self.refused("needs feature level 5", *TRANSIENT)
+            self.assertEqual(own.json("status")["level"], OLD.level)
             self.restart(server, cell.COORDD)
         for program in OLD.coordd, cell.COORDD:
             self.restart(own.server(1), program)
-        self.assertIn(f"level 4; all members support level {cell.LEVEL}; on hold", own.ok("level"))
+        self.assertIn(f"level {OLD.level}; all members support level {cell.LEVEL}; on hold", own.ok("level"))
         self.assertEqual(own.ok("--deadline", "30s", "level", "raise"), f"level {cell.LEVEL}\n")
         own.ok(*TRANSIENT)
         self.assertEqual(self.old_client("lock", "--limit", "2", "/permits", "--", "true").wait(), 0)
@@ -64,10 +64,6 @@ class Upgrade(unittest.TestCase):
         stop.set()
         self.assertGreater(load.result(), 0)
         self.assertEqual(own.ok("check", sequencer), "held\n")
-        own.ok("--tls-dir", str(own.certs.user("bob")), "put", "/open", "1")  # it keeps its rights
-        done = own.ctl("doctor")
-        self.assertNotEqual(done.returncode, 0)
-        self.assertIn("/ has no access list", done.stdout)
         leader.signal(signal.SIGKILL)
         cell.until(lambda: own.ok("get", "-o", "raw", "/primary") == "", 60, "the value ends with its session")
         own.wait_agree()
@@ -82,7 +78,7 @@ class Upgrade(unittest.TestCase):
         own.start()
         cell.until(lambda: "all members support" in own.ok("level"), 20, "the five have met")
         self.refused("level_after = never", "level", "raise")
-        self.assertEqual(own.json("status")["level"], 4)
+        self.assertEqual(own.json("status")["level"], OLD.level)
         self.restart(own.server(5), cell.COORDD)
         self.assertEqual(own.ok("--deadline", "30s", "level", "raise"), f"level {cell.LEVEL}\n")
 

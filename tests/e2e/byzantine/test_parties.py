@@ -130,6 +130,7 @@ class Parties(unittest.TestCase):
                              "--no-wait", "--keys", own.certs.dir / "members.pem", "--members", own.members, backup])
             self.assertIn("member 2 made this backup alone", done.stdout, done.stderr)
             own.certs.install(server.id, server.directory)
+            own.admit("everybody\n", server.id)
         own.start()
         self.assertEqual(own.missing("/data", written), set())
 

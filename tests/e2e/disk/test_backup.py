@@ -337,7 +337,11 @@ class Schedule(Case):
         self.cell.ok("put", "/later", "1")
         self.cell.wait_agree()
         earlier = self.files(self.server)[-1]
-        cell.until(lambda: not earlier.exists() and self.files(other), 30, "it is replaced")
+
+        def is_replaced():
+            self.cell.ok("put", "/later", str(time.time()))
+            return not earlier.exists() and self.files(other)
+        cell.until(is_replaced, 30, "it is replaced")
         self.assertEqual(self.server.stop(), 0)
         self.assertFalse(oldest.exists())
         self.assertEqual(len(self.files(self.server)), 2)
@@ -346,6 +350,33 @@ class Schedule(Case):
             self.verify(file)
             self.assertEqual(file.stat().st_mode & 0o777, 0o600)
         self.assertIn("/later", nodes(self.files(self.server)[-1]))
+
+    def test_equal_backups_do_not_push_out_the_last_one_before_a_deletion(self):
+        self.begin(1)
+        self.cell.ok("put", "/precious", "1")
+        self.schedule(self.server, "1s", "2")
+        cell.until(lambda: len(self.files(self.server)) == 2, 20, "two backups")
+        self.cell.ok("rm", "/precious")
+        for number in range(4):
+            newest = self.files(self.server)[-1]
+            with self.cell.begin("lock", "--transient", f"/transient{number}") as holder:  # sessions and their nodes do not count
+                holder.line()
+                cell.until(lambda: self.files(self.server)[-1] != newest, 20, "another backup")
+                holder.process.terminate()
+                holder.wait()
+        self.assertEqual(self.server.stop(), 0)
+        self.assertEqual(["/precious" in nodes(file) for file in self.files(self.server)], [True, False])
+
+    def test_a_restore_keeps_a_hold_of_the_level_and_a_clone_does_not(self):
+        self.begin(1)
+        self.cell.ok("level", "hold")
+        self.back_up()
+        for words in ("--first", "--no-wait"), ("--clone", "copy"):
+            self.cell.kill_all()
+            self.server.directory += words[0]
+            cell.run([cell.COORDD, "restore", "--dir", self.server.directory, "--address", self.server.address, *words, self.file], check=True)
+            self.cell.start()
+            self.assertEqual("hold" in self.cell.ok("level").splitlines()[0], "--first" in words)
 
     def test_the_schedule_survives_a_restart(self):
         self.begin(1)

@@ -52,6 +52,7 @@ class Rollback(unittest.TestCase):
         for name in set(os.listdir(self.victim.directory)) - set(os.listdir(self.snapshot)):
             os.remove(os.path.join(self.victim.directory, name))
         shutil.copytree(self.snapshot, self.victim.directory, dirs_exist_ok=True)  # same files
+        os.unlink(self.victim.directory + "/positions")  # a block-level snapshot does not look like a copy
         self.start(self.witness, self.victim)
         self.assert_victim_halts()
         self.witness.kill()

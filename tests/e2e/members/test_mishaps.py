@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Operating accidents of the kinds that users of etcd and Consul have reported."""
 
+import itertools
 import pathlib
 import unittest
 
@@ -77,7 +78,12 @@ class Backups(unittest.TestCase):
                 (folder / f"test-{cell.CELL_ID}-m1-2200010{day}T000000Z.backup").touch()
             server.stop()
             server.start("--backup-dir", folder, "--backup-every", "1s", "--backup-keep", "2")
-            cell.until(lambda: not list(folder.glob("*-m1-2200*")), 10, "both are replaced")
+            values = itertools.count()
+
+            def are_replaced():
+                own.ok("put", "/changing", str(next(values)))
+                return not list(folder.glob("*-m1-2200*"))
+            cell.until(are_replaced, 10, "both are replaced")
             server.stop()
             self.assertEqual(len(list(folder.glob("*.backup"))), 2)
 

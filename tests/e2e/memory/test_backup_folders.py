@@ -12,6 +12,10 @@ from support import cell
 from support.memory_cell import DiskCell, says, token
 
 
+def newest_epoch(folder):
+    return max(file.name.split("-e")[-1][:10] for file in folder.glob("*.backup"))
+
+
 class Case(unittest.TestCase):
     def setUp(self):
         self.cell = c = DiskCell(3, options=("--wait", "2s", "--backup-every", "1s"))
@@ -57,7 +61,7 @@ class Founding(Case):
         shutil.rmtree(self.folders[2])
         offsite.rename(self.folders[2])
         c.boot(*c.servers)
-        real, empty = file.name.split("-e")[-1][:10], max(self.folders[0].glob("*.backup")).name.split("-e")[-1][:10]
+        real, empty = newest_epoch(self.folders[2]), newest_epoch(self.folders[0])
         for endpoints in c.endpoints, c.server(3).address:
             done = c.ctl("--endpoints", endpoints, "--deadline", "60s", "found", "--no-wait")
             self.assertEqual(done.returncode, 2, done.stderr)

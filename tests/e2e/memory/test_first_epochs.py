@@ -138,6 +138,17 @@ class Seats(unittest.TestCase):
             self.assertIn("grants at most 4000", repr(gateway.claim("/web").expect(400)))
             gateway.hold("/web", ttl_ms=4000)
 
+    def test_a_cell_that_founds_itself_refuses_a_delay_beyond_its_wait(self):
+        c = self.enterContext(MemoryCell(1, options=("--wait", "4s")))
+        for terms, remedy in (("--delay", "1s"), "raise the servers' setting `wait`"), (
+            ("--delay", "60s"),
+            "no `wait` can exceed",
+        ):
+            done = c.ctl("lock", *terms, "/job", "--", "true")
+            self.assertEqual((done.returncode, remedy in done.stderr), (2, True), done.stderr)
+        self.assertEqual(c.ctl("stat", "/job").returncode, 1)
+        c.ok("lock", "--ttl", "3s", "--delay", "1s", "/job", "--", "true")
+
     def test_no_wait_and_a_founding_by_an_operator_bound_no_lease(self):
         self.assertEqual(self.lease_ms(self.enterContext(MemoryCell(1))), 12000)
         c = self.enterContext(DiskCell(1, options=("--wait", "2s")))

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """Access lists with a real server. The test is an operator on the UNIX socket; alice uses TLS."""
 
+import concurrent.futures
+import functools
 import pathlib
+import re
 import signal
 import tempfile
 import unittest
@@ -112,12 +115,44 @@ class Access(unittest.TestCase):
             return str(done.stderr)
 
         self.cell.ok("acl", "set", "/", "alice=admin", "known=read")
-        self.assertEqual(said("set", "/shop", "bob=read", "carol=lock"), "")
+        self.assertEqual(said("set", "/shop", "bob=read", "carol=lock"),
+                         "coordctl: /shop: known loses the right read, and now has none\n")
         self.assertEqual(said("set", "/ls/local/shop", "bob=write"),
                          "coordctl: /ls/local/shop: removed carol=lock\n")
         self.assertEqual(said("rm", "/shop"), "")
         self.assertRegex(said("set", "/", "bob=read"),
                          r"(?s)removed alice=admin.*removed known=read.*you \(alice\) now have none")
+
+    def entries(self, path: str) -> set[str]:
+        return {f"{e['who']}={e['right']}" for e in self.cell.json("acl", "get", path)["lists"][0]["entries"]}
+
+    def test_set_names_everybody_who_loses_a_right(self) -> None:
+        def losers(path: str, *entries: str) -> list[str]:
+            return sorted(re.findall(r"(\S+) loses", self.cell.ctl("acl", "set", path, *entries).stderr))
+
+        self.assertEqual(losers("/", "boss=admin", "team/*=write", "ann=write", "known=read"), ["anyone"])
+        self.assertEqual(losers("/a", "bob=write"), ["ann", "known", "team/*"])
+        self.assertEqual(losers("/b", "known=write"), [])
+        self.assertEqual(losers("/b", "known=write", "bob=read"), ["bob"])
+        self.assertEqual(losers("/b", "known=lock", "bob=read"), ["known"])
+
+    def test_grant_changes_only_its_entries(self) -> None:
+        self.cell.ok("acl", "grant", "/", "team/*=write", "known=read")
+        self.assertEqual(self.cell.ctl("acl", "grant", "/shop", "alice=write").stderr, "")
+        self.assertIn("team/* loses", self.cell.ctl("acl", "grant", "/shop", "team/*=lock", "bob=none").stderr)
+        self.assertEqual(self.entries("/"), {"team/*=write", "known=read"})
+        self.assertIn("needs admin", self.denied("acl grant /shop alice=admin"))
+        for words in ("--if-rev=1", "bob=read"), ("bob=read", "bob=write"), ("bob",):
+            self.assertNotEqual(self.cell.ctl("acl", "grant", "/shop", *words).returncode, 0)
+        self.assertEqual(self.entries("/shop"), {"team/*=lock", "known=read", "alice=write", "bob=none"})
+
+    def test_simultaneous_grants_all_count(self) -> None:
+        self.cell.ok("acl", "set", "/", "known=read")
+        wanted = [f"user{number}=write" for number in range(8)]
+        for path in (f"/new{number}" for number in range(cell.sized(5, 50))):
+            with concurrent.futures.ThreadPoolExecutor(len(wanted)) as pool:
+                list(pool.map(functools.partial(self.cell.ok, "acl", "grant", path), wanted))
+            self.assertEqual(self.entries(path), {"known=read", *wanted})
 
     def test_each_right_opens_its_commands(self) -> None:
         self.give("/shop", "none")
@@ -139,6 +174,14 @@ class Access(unittest.TestCase):
         self.denied("unlock --force /shop/stock")
         self.give("/shop", "admin")
         self.cell.ok(*self.alice, "unlock", "--force", "/shop/stock")
+
+    def test_a_refused_lock_names_the_right_that_is_enough(self) -> None:
+        for command in ("lock /shop/a -- true", "lock --once-at @daily /shop/b -- true", "lock --once-per 1d /shop/c -- true",
+                        "elect /shop/d --value me -- true", "elect /shop/e --value me --check true -- true"):
+            for right in "none", "read":
+                self.give("/shop", right)
+                self.give("/shop", self.denied(command).partition("this needs ")[2].split()[0])
+                self.cell.ok(*self.alice, *command.split())
 
     def test_the_cell_is_run_by_admins_of_the_root(self) -> None:
         self.give("/shop", "admin")

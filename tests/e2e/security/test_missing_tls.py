@@ -129,7 +129,7 @@ class Addresses(Case):
     def test_doctor_remarks_only_on_an_explicit_off(self):
         self.init()
         for options, remarks in ((), 0), (("--tls", "off"), 1):
-            self.serve(*options)
+            self.serve("--dev", *options)  # so that no remark on backups fails --strict
             self.cell.wait_ready()
             found = [f for f in json.loads(self.cell.ctl("doctor", "--json").stdout)["findings"] if f["check"] == "tls"]
             self.assertEqual([(f["remark"], "tls = off" in f["cause"]) for f in found], [(True, True)] * remarks)

@@ -51,6 +51,11 @@ void input_encode(const struct input *in, struct buffer *bytes)
         buffer_put_u64(bytes, in->generation);
         buffer_put(bytes, in->path.data, in->path.length);
         break;
+    case INPUT_REVOKED_OVER:
+        buffer_put_u64(bytes, in->session);
+        buffer_put_u64(bytes, in->handle);
+        buffer_put_u64(bytes, in->generation);
+        break;
     case INPUT_LEVEL:
         buffer_put_u32(bytes, in->level);
         break;
@@ -101,6 +106,11 @@ static bool take_fields(struct reader *r, struct input *in)
         in->generation = reader_u64(r);
         in->path = reader_bytes(r, r->left);
         return !r->failed && path_check(in->path, &limits_hard, &why) == ERR_OK;
+    case INPUT_REVOKED_OVER:
+        in->session = reader_u64(r);
+        in->handle = reader_u64(r);
+        in->generation = reader_u64(r);
+        return true;
     case INPUT_LEVEL:
         in->level = reader_u32(r);
         return in->level <= LINKS_LEVEL_MAX;
@@ -232,6 +242,8 @@ static bool is_due(const struct state *s, const struct input *in)
     if (in->kind == INPUT_DELAY_OVER)
         return state_delay_at(s, in->path, &delay) && delay.instance == in->instance &&
                delay.generation == in->generation;
+    if (in->kind == INPUT_REVOKED_OVER)
+        return state_is_acknowledged(s, in->session, in->handle, in->generation);
     if (in->kind == INPUT_KEPT_OVER)
         return kept != NULL && kept->ends_ms == in->ends_ms;
     if (l == NULL)

@@ -9,6 +9,7 @@
  *   DELAY_OVER    instance, generation, path
  *   REPLACE       key set, member (1; from 0), incarnation, key (65), address
  *   LEVEL         level (4)
+ *   REVOKED_OVER  session, handle, generation
  *
  * A REPLACE with a view has INPUT_IN_VIEW (1) and that view in front of its kind.
  *
@@ -41,6 +42,7 @@ enum input_kind {
     INPUT_DELAY_OVER = 6,
     INPUT_REPLACE = 7,
     INPUT_LEVEL = 8,
+    INPUT_REVOKED_OVER = 9, /* from feature level 8 on */
 };
 
 enum { INPUT_IN_VIEW = 128 }; /* no kind has this number */
@@ -51,7 +53,7 @@ struct input {
     uint8_t tag[LINK_TAG_BYTES], nonce[STATE_NONCE_BYTES];
     struct slice principal;
     uint64_t session, link, number;
-    uint64_t renewal, ends_ms, instance, generation;
+    uint64_t renewal, ends_ms, instance, handle, generation;
     uint64_t key_set, incarnation, view;
     uint32_t member, level;
     struct slice request, path, key, address;

@@ -17,6 +17,7 @@
 enum {
     BATCH_TIME_MS = 1, /* field numbers of coord.v1.Batch */
     BATCH_COMMANDS = 2,
+    BATCH_SHORT_OF_SPACE = 4,
     WHY_BYTES_MAX = 200,
     /* A read's work is fixed, because a server that lacks the link does not know its result. */
     READ_WORK = 16,
@@ -46,7 +47,8 @@ void *apply_unpack(struct bft_replica *r, const ProtobufCMessageDescriptor *type
 /* ---- commands ---- */
 
 /* Applies one command, and leaves its results in r->said. */
-static void run(struct bft_replica *r, const Coord__V1__Command *command)
+static void run_under(struct bft_replica *r, const Coord__V1__Command *command,
+                      enum shortage shortage)
 {
     Coord__V1__Command copy = *command;
     struct buffer *batch = &r->blocks.command;
@@ -56,6 +58,8 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
     narrow_message(&narrow, &copy.base, copy.op_case);
     length = protobuf_c_message_get_packed_size(&copy.base);
     buffer_clear(batch);
+    if (shortage == SHORTAGE_DISK)
+        wire_put_varint(batch, BATCH_SHORT_OF_SPACE, 1);
     wire_put_header(batch, BATCH_COMMANDS, length);
     protobuf_c_message_pack(&copy.base, buffer_extend(batch, length));
     state_apply(r->state, buffer_slice(batch), &r->said);
@@ -68,6 +72,11 @@ static void run(struct bft_replica *r, const Coord__V1__Command *command)
     }
     if (is_serving(r)) /* the service sees each command as a slot */
         link_applied(&r->service, &r->applying.links, ++r->commands_count, &r->said);
+}
+
+static void run(struct bft_replica *r, const Coord__V1__Command *command)
+{
+    run_under(r, command, SHORTAGE_NONE);
 }
 
 /* Each member runs it by itself, so that no leader can order a request ahead of it. */
@@ -95,6 +104,7 @@ static void run_over(struct bft_replica *r, const struct input *in)
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__ExpireSession lease = COORD__V1__EXPIRE_SESSION__INIT;
     Coord__V1__ExpireKept kept = COORD__V1__EXPIRE_KEPT__INIT;
+    Coord__V1__ExpireRevoked revoked = COORD__V1__EXPIRE_REVOKED__INIT;
     Coord__V1__EndLockDelay delay = COORD__V1__END_LOCK_DELAY__INIT;
     char path[LIMIT_PATH_BYTES + 1] = "";
 
@@ -107,6 +117,12 @@ static void run_over(struct bft_replica *r, const struct input *in)
         kept.ends_ms = in->ends_ms;
         command.op_case = COORD__V1__COMMAND__OP_EXPIRE_KEPT;
         command.expire_kept = &kept;
+    } else if (in->kind == INPUT_REVOKED_OVER) {
+        revoked.session = in->session;
+        revoked.handle = in->handle;
+        revoked.generation = in->generation;
+        command.op_case = COORD__V1__COMMAND__OP_EXPIRE_REVOKED;
+        command.expire_revoked = &revoked;
     } else {
         delay.path = memcpy(path, in->path.data, in->path.length);
         delay.instance = in->instance;
@@ -134,7 +150,7 @@ static void run_write(struct bft_replica *r, struct client_input *m, const Coord
         clock.clock_ms = clock.wall_ms = state_time_ms(r->state);
         command.keep->clock = &clock;
     }
-    run(r, &command);
+    run_under(r, &command, m->shortage);
 }
 
 static void run_request(struct bft_replica *r, struct client_input *m, const Coord__V1__Request *q)

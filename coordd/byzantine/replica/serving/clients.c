@@ -36,17 +36,24 @@ static void forget(struct bft_replica *r, struct caller *c)
     free(c);
 }
 
-void clients_close(struct bft_replica *r, struct caller *c, enum stream_status status,
-                   const char *why)
+static void close_for(struct bft_replica *r, struct caller *c, enum stream_status status,
+                      enum reason reason, const char *why)
 {
     if (r->out != NULL) {
         struct effect *e = effects_add(r->out, EFFECT_CLOSE_STREAM);
 
         e->stream = c->stream;
         e->status = status;
+        e->reason = reason;
         effect_say(e, why);
     }
     forget(r, c);
+}
+
+void clients_close(struct bft_replica *r, struct caller *c, enum stream_status status,
+                   const char *why)
+{
+    close_for(r, c, status, REASON_OTHER, why);
 }
 
 /* Closes the client and returns false. The take_* functions below likewise return false if they
@@ -303,9 +310,6 @@ static bool take_keep_alive(struct bft_replica *r, struct caller *c, struct slic
 
 static void take(struct bft_replica *r, struct caller *c, struct slice bytes)
 {
-    const char *unavailable =
-        is_serving(r) ? link_unavailable(&r->service) : "this server has no state";
-
     arena_reset(&r->arena);
     if (reconfiguration_is_replaced(r)) { /* so that clients stop counting on this machine */
         clients_close(r, c, STREAM_STATUS_UNAVAILABLE, "this machine has been replaced");
@@ -314,8 +318,13 @@ static void take(struct bft_replica *r, struct caller *c, struct slice bytes)
         forget(r, c);
     } else if (c->kind == REPLICA_STREAM_ZOOKEEPER) {
         (void)refuse(r, c, "a Byzantine cell does not serve ZooKeeper's protocol");
-    } else if (unavailable != NULL) {
-        clients_close(r, c, STREAM_STATUS_UNAVAILABLE, unavailable);
+    } else if (c->kind == REPLICA_STREAM_STALE) {
+        (void)refuse(r, c, "a Byzantine cell answers stale reads only with Execute");
+    } else if (!is_serving(r)) {
+        clients_close(r, c, STREAM_STATUS_UNAVAILABLE, "this server has no state");
+    } else if (link_unavailable(&r->service) != NULL) {
+        close_for(r, c, STREAM_STATUS_UNAVAILABLE, REASON_EPOCH_WAITS,
+                  link_unavailable(&r->service));
     } else if (c->kind == REPLICA_STREAM_SESSION) {
         (void)take_session(r, c, bytes);
     } else {

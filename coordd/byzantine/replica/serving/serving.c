@@ -22,6 +22,11 @@ static void timer_is_over(void *context, const Coord__V1__Command *command)
             return;
         in.session = command->expire_session->session;
         in.renewal = l != NULL ? l->renewal : 0;
+    } else if (command->op_case == COORD__V1__COMMAND__OP_EXPIRE_REVOKED) {
+        in.kind = INPUT_REVOKED_OVER;
+        in.session = command->expire_revoked->session;
+        in.handle = command->expire_revoked->handle;
+        in.generation = command->expire_revoked->generation;
     } else {
         in.kind = INPUT_DELAY_OVER;
         in.path = slice_of_string(command->end_lock_delay->path);
