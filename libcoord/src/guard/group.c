@@ -86,7 +86,7 @@ bool group_is_dead(pid_t group)
         return true;
     struct process_list list;
     process_list_init(&list);
-    process_list_add_matching(&list, getpgid, group);
+    process_list_add_matching(&list, getpgid, group, group);
     bool shows_all = access("/proc/1/stat", R_OK) == 0; /* /proc may hide other users' processes */
     bool is_dead = shows_all && process_list_at(&list, 0) != NULL;
     for (size_t i = 0; is_dead && process_list_at(&list, i) != NULL; i++)

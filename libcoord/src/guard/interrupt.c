@@ -5,14 +5,12 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "libcoord/src/guard/process.h"
+#include "libcoord/src/guard/process_list.h"
 
 _Noreturn static void sleep_until_closed(const int life[2])
 {
@@ -53,18 +51,11 @@ void interrupt_watch_start(struct interrupt_watch *w, pid_t group)
 
 bool interrupt_watch_is_due(const struct interrupt_watch *w)
 {
-    static const char key[] = "ShdPnd:";
-    char name[sizeof("/proc/-2147483648/status")], line[128];
-    bool is_pending = false;
-    snprintf(name, sizeof(name), "/proc/%d/status", (int)w->pid);
-    FILE *file = w->pid != 0 ? fopen(name, "re") : NULL;
-    if (file == NULL)
-        return false;
-    while (fgets(line, sizeof(line), file) != NULL)
-        if (strncmp(line, key, strlen(key)) == 0)
-            is_pending = (strtoull(line + strlen(key), NULL, 16) >> (SIGINT - 1) & 1) != 0;
-    fclose(file);
-    return is_pending;
+    struct process_list none = {.until_ns = 0};
+    struct process child = {.listed = w->pid};
+    if (w->pid != 0)
+        process_list_read_status(&none, &child);
+    return (child.pending >> (SIGINT - 1) & 1) != 0;
 }
 
 /* A pending signal cannot be cleared from outside, so a new child replaces the old one. */

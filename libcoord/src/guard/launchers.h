@@ -35,9 +35,6 @@ bool signal_is_crash(int number);
 int signal_of_status(int status);
 /* Before descendants_sort: pins the sessions of the processes that a signal has orphaned. */
 void launchers_pin_orphans(struct launchers *all, const struct process_list *list, struct job *job);
-/* Forgets the launchers that are still running, so that a later signal to one of them pins
- * nothing. */
-void launchers_forget_running(struct launchers *all);
 /* After descendants_sort: notes the launchers of the job, and forgets those that have left it. */
 void launchers_note(struct launchers *all, const struct process_list *list, const struct job *job);
 

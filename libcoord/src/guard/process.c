@@ -16,15 +16,18 @@ int child_code(int status)
     return WIFSIGNALED(status) ? CODE_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
+pid_t child_peek(int id_type, pid_t id)
+{
+    siginfo_t info = {.si_pid = 0};
+    int options = WEXITED | WNOHANG | WNOWAIT | __WALL;
+    return waitid((idtype_t)id_type, (id_t)id, &info, options) == 0 ? info.si_pid : -1;
+}
+
 void child_reap_others(pid_t kept)
 {
-    for (int i = 0; i < REAPED_MAX; i++) {
-        siginfo_t info = {.si_pid = 0};
-        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 ||
-            info.si_pid == kept)
-            return;
-        waitpid(info.si_pid, NULL, 0);
-    }
+    pid_t pid;
+    for (int i = 0; i < REAPED_MAX && (pid = child_peek(P_ALL, 0)) > 0 && pid != kept; i++)
+        waitpid(pid, NULL, __WALL);
 }
 
 size_t pids_read(const char *status_name, pid_t ret[PID_LEVELS_MAX])

@@ -11,6 +11,8 @@ enum { CODE_NOT_EXECUTABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNAL = 128 };
 
 /* Converts a status of waitpid to the exit code that a shell would report. */
 int child_code(int status);
+/* Returns an exited child among those that waitid selects; 0 if all run, and -1 without any. */
+pid_t child_peek(int id_type, pid_t id);
 enum { REAPED_MAX = 4096 }; /* so that a flood of orphans cannot hold up child_reap_others */
 /* Reaps up to REAPED_MAX exited children. Stops when there is none, or `kept` is the next. */
 void child_reap_others(pid_t kept);
