@@ -4,7 +4,7 @@
 
   <groupId>coord</groupId>
   <artifactId>coord-client</artifactId>
-  <version>0.13.0</version>
+  <version>0.14.0</version>
 
   <name>Coord client</name>
   <description>Locks, elections and watches in a Coord cell</description>

@@ -67,7 +67,7 @@ export interface Grant {
   safeFor(): number;
 }
 
-/** Promises that it returns as direct items of an array, Set, Map or plain object count as part of the work. */
+/** Promises that it returns in arrays, Sets, Maps and plain objects, nested up to 8 deep, count as part of the work. */
 export type Work<T> = (grant: Grant) => T | PromiseLike<T>;
 
 /** The grant of a scheduled job. */

@@ -14,7 +14,7 @@ import sys
 import cffi
 
 HERE = pathlib.Path(__file__).resolve().parent
-HEADERS = ("coord.h", "command.h", "async.h", "acl.h", "admin.h", "keep.h", "keeper.h", "once.h", "quota.h",
+HEADERS = ("coord.h", "command.h", "async.h", "acl.h", "admin.h", "keep.h", "keeper.h", "once.h", "past.h", "quota.h",
            "recipes.h", "zookeeper.h")
 LIMITS = "#define COORD_KEEP_MS_MAX ...\n#define COORD_NOTE_BYTES_MAX ...\n"
 # No thread of the library needs the GIL, so a short call keeps it. Getting it back could take 5 ms.

@@ -32,6 +32,9 @@ void post_result(void *box, const coord_result *result)
     struct letter *letter = letter_new();
     letter->result = *result;
     letter->result.detail = check_strdup(result->detail);
+    /* In Python, Cancelled means a closed cell. */
+    if (result->error == COORD_ERR_CANCELLED && (detail_cause() & CAUSE_KILLED) != 0)
+        letter->result.error = COORD_ERR_EXPIRED;
     *(coord_result *)unconst(result) = (coord_result){.size = sizeof *result};
     mailbox_post(box, letter);
 }

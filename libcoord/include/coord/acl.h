@@ -22,6 +22,7 @@ typedef enum coord_right {
 } coord_right;
 
 #define COORD_ACL_ENTRIES_MAX 256
+#define COORD_ACL_NO_LIST     UINT64_MAX
 
 typedef struct coord_acl_entry {
     const char *who; /* a principal, "prefix*", "known" or "anyone" */
@@ -50,7 +51,8 @@ typedef struct coord_acl_listing {
 /* Replaces the list of @path, which need not exist. With @entries_count 0 it removes the list, so
  * that the list above decides; COORD_ERR_NO_NODE if there was none.
  *
- * @if_revision  unless 0, the list must have this revision; else COORD_ERR_BAD_GENERATION. */
+ * @if_revision  unless 0, the list must have this revision; else COORD_ERR_BAD_GENERATION. With
+ *               COORD_ACL_NO_LIST the path must have no list; that needs feature level 8. */
 COORD_API COORD_MUST_USE coord_error coord_acl_set(coord_session *session, const char *path,
                                                    const coord_acl_entry *entries,
                                                    size_t entries_count, uint64_t if_revision,

@@ -77,6 +77,7 @@ typedef struct coord_member_info {
     bool enforces_admitted; /* in a Byzantine cell: it admits only the users of its admitted.txt */
     /* Its setting `tls`: off, allow or require; "" if it has none or does not tell. */
     char tls_setting[8];
+    bool dev; /* a server of `coordd dev` that makes no scheduled backups */
 } coord_member_info;
 typedef struct coord_member_list {
     coord_member_info **members; /* by id */
@@ -113,6 +114,7 @@ typedef struct coord_member {
     uint64_t compared; /* the last slot at which its state hash matched the majority's, or 0 */
     char *unreached;   /* why it did not answer; "" if it did, or was not asked */
     bool crowded;      /* unapplied-log limit reached: accepts no entries until a snapshot */
+    uint32_t cause;    /* private to Coord's own tools; it goes with `unreached` */
 } coord_member;
 /* What empty seats have founded their cell from. */
 typedef struct coord_founding {
@@ -215,7 +217,9 @@ typedef struct coord_claim {
     uint32_t pid;
     char *host; /* with `pid`: the process that opened the session */
     bool exclusive;
-    bool revoking; /* revoked, but not released yet */
+    bool revoking;       /* revoked, but not released yet */
+    bool awaits_permits; /* a waiter that is granted only when no permit of its path is taken */
+    bool candidate;      /* of an election; if it holds the lock, it is the leader */
 } coord_claim;
 typedef struct coord_lock_info {
     char *path, *sequencer; /* sequencer: "" when free */

@@ -58,6 +58,9 @@ typedef struct coord_result {
     const struct coord_znode *znode;
     const struct coord_evidence *evidence;
     int64_t tick_ms; /* of coord_once_check_async. */
+    const struct coord_change_page *changes;
+    const struct coord_past_page *past;
+    const struct coord_history_limits *history_limits;
 } coord_result;
 
 /* May start other asynchronous calls. Must not block. */
@@ -172,30 +175,15 @@ COORD_API COORD_MUST_USE coord_error coord_open_async(coord_session *session, co
                                                       coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error coord_node_get_async(coord_node *node, int64_t deadline_ms,
                                                           coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_node_set_async(coord_node *node, const void *content,
-                                                          size_t length,
-                                                          const coord_write_options *options,
-                                                          int64_t deadline_ms,
-                                                          coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error coord_node_delete_async(coord_node *node, int64_t deadline_ms,
                                                              coord_done_callback *done,
                                                              void *context);
 
 /* Locks and elections. The lease is checked right before @done receives a lock, and the loss of
  * a lock is never reported before its grant. */
-COORD_API COORD_MUST_USE coord_error coord_lock_acquire_async(coord_node *node, int64_t timeout_ms,
-                                                              coord_done_callback *done,
-                                                              void *context);
 COORD_API COORD_MUST_USE coord_error
 coord_lock_acquire_with_async(coord_node *node, const coord_lock_options *options,
                               int64_t timeout_ms, coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_trylock_async(coord_node *node, int64_t deadline_ms,
-                                                         coord_done_callback *done, void *context);
-COORD_API COORD_MUST_USE coord_error coord_trylock_with_async(coord_node *node,
-                                                              const coord_lock_options *options,
-                                                              int64_t deadline_ms,
-                                                              coord_done_callback *done,
-                                                              void *context);
 COORD_API COORD_MUST_USE coord_error coord_lock_adopt_async(coord_node *node, uint64_t handle,
                                                             int64_t deadline_ms,
                                                             coord_done_callback *done,
@@ -205,10 +193,6 @@ COORD_API COORD_MUST_USE coord_error coord_check_sequencer_async(coord_session *
                                                                  int64_t deadline_ms,
                                                                  coord_done_callback *done,
                                                                  void *context);
-COORD_API COORD_MUST_USE coord_error coord_campaign_async(coord_session *session, const char *path,
-                                                          const void *value, size_t length,
-                                                          int64_t timeout_ms,
-                                                          coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error
 coord_campaign_with_async(coord_session *session, const char *path, const void *value,
                           size_t length, const coord_lock_options *options, int64_t timeout_ms,
@@ -222,9 +206,6 @@ COORD_API COORD_MUST_USE coord_error coord_command_wait_async(coord_command *com
                                                               void *context);
 
 /* Watches. @context goes to both callbacks, and @callback may run before @done. */
-COORD_API COORD_MUST_USE coord_error coord_watch_open_async(
-    coord_session *session, const char *path, uint32_t what, coord_watch_callback *callback,
-    int64_t deadline_ms, coord_done_callback *done, void *context);
 COORD_API COORD_MUST_USE coord_error coord_watch_open_with_async(
     coord_session *session, const char *path, const coord_watch_options *options,
     coord_watch_callback *callback, int64_t deadline_ms, coord_done_callback *done, void *context);
@@ -246,6 +227,35 @@ COORD_API coord_error coord_session_close_async(coord_session *session, int64_t 
                                                 coord_done_callback *done, void *context);
 COORD_API coord_error coord_keeper_close_async(coord_keeper *keeper, int64_t deadline_ms,
                                                coord_done_callback *done, void *context);
+
+/* ---- other spellings ---- */
+
+/* Prefer coord_set_async. */
+COORD_API COORD_MUST_USE coord_error coord_node_set_async(coord_node *node, const void *content,
+                                                          size_t length,
+                                                          const coord_write_options *options,
+                                                          int64_t deadline_ms,
+                                                          coord_done_callback *done, void *context);
+/* Prefer coord_lock_acquire_with_async. */
+COORD_API COORD_MUST_USE coord_error coord_lock_acquire_async(coord_node *node, int64_t timeout_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+COORD_API COORD_MUST_USE coord_error coord_trylock_async(coord_node *node, int64_t deadline_ms,
+                                                         coord_done_callback *done, void *context);
+COORD_API COORD_MUST_USE coord_error coord_trylock_with_async(coord_node *node,
+                                                              const coord_lock_options *options,
+                                                              int64_t deadline_ms,
+                                                              coord_done_callback *done,
+                                                              void *context);
+/* Prefer coord_campaign_with_async. */
+COORD_API COORD_MUST_USE coord_error coord_campaign_async(coord_session *session, const char *path,
+                                                          const void *value, size_t length,
+                                                          int64_t timeout_ms,
+                                                          coord_done_callback *done, void *context);
+/* Prefer coord_watch_open_with_async. */
+COORD_API COORD_MUST_USE coord_error coord_watch_open_async(
+    coord_session *session, const char *path, uint32_t what, coord_watch_callback *callback,
+    int64_t deadline_ms, coord_done_callback *done, void *context);
 
 #ifdef __cplusplus
 }

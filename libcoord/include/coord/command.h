@@ -28,9 +28,12 @@ typedef struct coord_command_options {
      * as well, also those that the guardian had not seen yet. */
     bool reaps;
     bool ignores_sigchld; /* the command ignores SIGCHLD; it inherits other ignored signals */
-    uint64_t flags;       /* COORD_COMMAND_NO_DAEMONS or 0 */
+    uint64_t flags;       /* COORD_COMMAND_NO_DAEMONS, COORD_COMMAND_SERVICE or 0 */
 } coord_command_options;
-enum { COORD_COMMAND_NO_DAEMONS = 1 }; /* daemons end with the command, too */
+enum { COORD_COMMAND_NO_DAEMONS = 1 }; /* all descendants end when the command exits */
+/* The same, but after TERM the command's process group may take as long as the command itself, as
+ * under `coordctl elect`. That suits a service behind a start script. */
+enum { COORD_COMMAND_SERVICE = 2 };
 #define COORD_COMMAND_OPTIONS_INIT                                   \
     {                                                                \
         sizeof(coord_command_options), false, false, false, false, 0 \
@@ -51,11 +54,13 @@ typedef struct coord_command_end {
     bool uncontained; /* `contain` was set, but no PID namespace was available */
     bool was_told;    /* it got TERM, INT, HUP or QUIT through the library, or Ctrl-C. */
     bool left_work;   /* processes of its job outlived it, and were ended. */
+    bool had_ctrl_c;  /* it had the terminal, and got Ctrl-C there. */
 } coord_command_end;
 
 /* Runs a command under a lock: it and its descendants are dead before another client gets the lock,
- * even if this process is killed, stopped or cut off. They end with it. A daemon is spared: a
- * process in another Unix session whose launcher or command has ended by itself under the lock. The
+ * even if this process is killed, stopped or cut off. The rules are those of `coordctl lock`. If
+ * the command exits with 0, its background work is awaited, and otherwise it is ended. A daemon is
+ * spared: a process in another Unix session whose launcher has ended by itself under the lock. The
  * command has COORD_LOCK_TOKEN, COORD_LOCK_SEQUENCER and COORD_LOCK_PATH in its environment, and
  * COORD_LOCK_SEQUENCERS with a line for each path of coord_lock_acquire_all. Does not wait for the
  * cell; uses one thread.
@@ -78,6 +83,10 @@ COORD_API void coord_command_signal(coord_command *command, int signal_number);
 /* Returns the pid of a process of the command that had to end but may not be signalled, or 0 if
  * there was none. Such a process runs as another user. The command has not ended while it lives. */
 COORD_API int coord_command_survivor(const coord_command *command);
+/* Returns the pid of a background process that is or was awaited after the command's exit, or 0 if
+ * there was none.
+ * @ret_name  gets its name, borrowed until coord_command_close; may be NULL. */
+COORD_API int coord_command_awaited(const coord_command *command, const char **ret_name);
 enum { COORD_KILLED_SESSIONS_MAX = 1024 }; /* further ones are killed, but not listed */
 /* Returns the id of a Unix session, other than the command's own, that was killed with the command.
  * Returns 0 after the last one, and until the command has ended.

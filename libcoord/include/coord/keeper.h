@@ -47,7 +47,7 @@ typedef coord_error coord_lead_callback(void *context, coord_lock *lock);
  *   COORD_ERR_CANCELLED   the keeper was stopped or closed. An error of @work takes precedence,
  *                         unless the lock was lost or the stop has interrupted the failed call.
  *   COORD_ERR_PERMISSION  the cell refuses the campaign. The same goes for the other errors of
- *                         coord_campaign that no outage or overload explains. */
+ *                         coord_campaign_with that no outage or overload explains. */
 COORD_API COORD_MUST_USE coord_error coord_lead(coord_keeper *keeper, const char *path,
                                                 const void *value, size_t length,
                                                 const coord_lock_options *options,

@@ -2,8 +2,8 @@
  * <coord/coord.h> includes this header and states the conventions.
  *
  * These calls take paths, and create missing nodes with their parents. Each yields a coord_lock,
- * which coord_unlock releases and frees. @timeout_ms and the errors are as for coord_lock_acquire:
- * after an error, nothing stays held or queued. */
+ * which coord_unlock releases and frees. @timeout_ms and the errors are as for
+ * coord_lock_acquire_with: after an error, nothing stays held or queued. */
 #ifndef COORD_RECIPES_H
 #define COORD_RECIPES_H
 

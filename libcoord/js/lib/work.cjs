@@ -1,26 +1,57 @@
 "use strict";
 
-const { isMap, isPromise, isSet } = require("node:util").types;
+const { isMap, isPromise, isProxy, isSet } = require("node:util").types;
+
+const DEPTH_MAX = 8; // containers around a promise; a promise in more of them is not awaited
+
+/** @param {unknown} value */
+const isObject = (value) => typeof value === "object" && value !== null;
 
 /** @param {any} value */
 const isThenable = (value) => typeof value?.then === "function";
 
+/** @param {unknown} value */
+const isCollection = (value) => Array.isArray(value) || isSet(value) || isMap(value);
+
 /**
- * The promises among the direct items of a result. Deeper ones do not count, so large data costs
- * little. A plain object may also carry getters, or a query builder that `then` would start.
- * @param {any} result
+ * The items of a built-in container. It runs no getter.
+ * @param {any} value
+ * @returns {unknown[]}
+ */
+function itemsOf(value) {
+  if (isSet(value)) return [...value];
+  if (isMap(value)) return [...value.keys(), ...value.values()];
+  /** @param {string | number} key */
+  const itemAt = (key) => Object.getOwnPropertyDescriptor(value, key)?.value;
+  if (Array.isArray(value)) return Array.from(value.keys(), itemAt);
+  const prototype = Object.getPrototypeOf(value);
+  const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
+  return isPlain ? Object.keys(value).map(itemAt) : [];
+}
+
+/**
+ * The promises in a result, within at most DEPTH_MAX containers. Other thenables count only as direct
+ * items of a collection, because data may carry a query builder that `then` would start.
+ * @param {unknown} result
  * @returns {unknown[]}
  */
 function promisesIn(result) {
-  if (typeof result !== "object" || result === null) return [];
-  if (Array.isArray(result)) return result.filter(isThenable);
-  if (isSet(result)) return [...result].filter(isThenable);
-  if (isMap(result)) return [...result.keys(), ...result.values()].filter(isThenable);
-  const prototype = Object.getPrototypeOf(result);
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return [];
-  return Object.keys(result)
-    .map((key) => Object.getOwnPropertyDescriptor(result, key)?.value)
-    .filter((value) => typeof value === "object" && isPromise(value));
+  const promises = [];
+  const opened = new Set([result]); // a container may contain itself, or be in many others
+  let containers = isObject(result) ? [result] : [];
+  for (let depth = 0; depth < DEPTH_MAX && containers.length > 0; depth++) {
+    const isAwaited = depth === 0 && isCollection(result) ? isThenable : isPromise;
+    const next = [];
+    for (const item of containers.flatMap(itemsOf)) {
+      if (isAwaited(item)) promises.push(item);
+      else if (isObject(item) && !isProxy(item) && !opened.has(item)) {
+        opened.add(item);
+        next.push(item);
+      }
+    }
+    containers = next;
+  }
+  return promises;
 }
 
 /**

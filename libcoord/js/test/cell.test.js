@@ -139,6 +139,8 @@ testWithCell("promises that the work returns end before the release", async (cel
       (...parts) => new Set(parts),
       (a, b) => new Map([[a, b]]),
       (a, b) => ({ a, b }),
+      (a, b) => [[a], [[b]]],
+      (a, b) => ({ eu: [a], us: new Map([[1, new Set([b])]]) }),
     ];
     for (const shape of shapes) {
       wasHeld = false;
@@ -153,10 +155,30 @@ testWithCell("promises that the work returns end before the release", async (cel
   assert.equal(await cell.once("/parts", year, assert.fail), false);
 });
 
+testWithCell("the search for promises ends at its depth, and in cycles", async (cell) => {
+  const nest = (item, depth) => (depth === 0 ? item : [nest(item, depth - 1)]);
+  const failed = Promise.reject(new Error("the mail server is down"));
+  failed.catch(() => {});
+  await assert.rejects(
+    cell.withLock("/deep", () => nest(failed, 8)),
+    /mail server/,
+  );
+  await cell.withLock("/deep", () => nest(failed, 9));
+  const cycle = [];
+  cycle.push(...Array(1000).fill(cycle));
+  assert.equal(await cell.withLock("/deep", () => cycle), cycle);
+});
+
 testWithCell("the data that the work returns is left alone", async (cell) => {
   const guarded = Object.defineProperty({}, "field", { enumerable: true, get: assert.fail });
   const rows = [Object.defineProperty([], 0, { get: assert.fail })];
-  for (const data of [rows, guarded, { query: { then: assert.fail } }, null]) {
+  for (const data of [
+    rows,
+    guarded,
+    { query: { then: assert.fail } },
+    [[{ then: assert.fail }]],
+    null,
+  ]) {
     assert.equal(await cell.withLock("/data", () => data), data);
   }
   assert.deepEqual([...(await cell.withLock("/data", () => [1, 2].values()))], [1, 2]);

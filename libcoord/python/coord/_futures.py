@@ -1,6 +1,6 @@
 """Waits for the futures that work under a lock returns, because that work has only begun.
 
-Only the result and its direct items count, so large data costs little. The same holds for the result of each future.
+The search looks through built-in containers, down to DEPTH_MAX of them. The same holds for the result of each future.
 
 All of them end before the first failure is raised. Otherwise the rest would run on after the release."""
 
@@ -20,8 +20,20 @@ T = TypeVar("T")
 
 UNFINISHED_WORK = "work: must not be a generator, and an async function needs a cell of coord.aio"
 
+DEPTH_MAX = 8  # containers around a future; a future in more of them is not awaited
+
 # Other iterables may run the user's code, or be used up.
-_COLLECTIONS: tuple[type, ...] = list, tuple, set, frozenset, collections.deque, type({}.keys()), type({}.values())
+_COLLECTIONS: tuple[type, ...] = (
+    list,
+    tuple,
+    set,
+    frozenset,
+    collections.deque,
+    type({}.keys()),
+    type({}.values()),
+    type({}.items()),
+)
+_CONTAINERS: tuple[type, ...] = *_COLLECTIONS, dict, types.GeneratorType
 _SUBMITTERS = "submit", "apply_async", "create_task", "ensure_future"
 
 
@@ -30,7 +42,10 @@ def _items_of(result: object) -> Iterable[object]:
         return itertools.chain(dict.keys(result), dict.values(result))
     if inspect.isgenerator(result):
         return _items_of(futures_behind(result))
-    return cast(Iterable[object], result) if isinstance(result, _COLLECTIONS) else (result,)
+    for kind in _COLLECTIONS:
+        if issubclass(type(result), kind):
+            return cast(Iterable[object], cast(Any, kind).__iter__(result))  # not the method of a subclass
+    return (result,)
 
 
 def _is_future(kind: type) -> bool:
@@ -44,6 +59,16 @@ def _submits(result: object) -> bool:
     return type(result) is map and getattr(result.__reduce__()[1][0], "__name__", "") in _SUBMITTERS
 
 
+def _new_items(items: list[object], kinds: set[type], seen: dict[int, object]) -> list[object]:
+    """Returns the items of these types that `seen` lacks, and adds them to it. No Python code runs for other items."""
+    found = []
+    for item in itertools.compress(items, map(kinds.__contains__, map(type, items))) if kinds else ():
+        if id(item) not in seen:
+            seen[id(item)] = item
+            found.append(item)
+    return found
+
+
 class _Search:
     """Finds the futures in results. It yields each future once."""
 
@@ -51,11 +76,15 @@ class _Search:
         self._seen: dict[int, object] = {}  # the values keep their ids in use
 
     def futures_in(self, result: object) -> Iterator[Any]:
-        kinds = set(filter(_is_future, set(map(type, _items_of(result)))))  # no Python code runs for each item
-        for item in list(_items_of(result)) if kinds else ():
-            if type(item) in kinds and id(item) not in self._seen:
-                self._seen[id(item)] = item
-                yield item
+        opened = {id(result): result}  # a container may contain itself, or be in many others
+        containers = [result]
+        for _ in range(DEPTH_MAX):
+            items = list(itertools.chain.from_iterable(map(_items_of, containers)))
+            kinds = set(map(type, items))
+            yield from _new_items(items, set(filter(_is_future, kinds)), self._seen)
+            containers = _new_items(items, {kind for kind in kinds if issubclass(kind, _CONTAINERS)}, opened)
+            if not containers:
+                return
 
 
 def _outcome(future: Any) -> object:

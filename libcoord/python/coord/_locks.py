@@ -91,8 +91,8 @@ class BaseLock:
 
     @property
     def token(self) -> int:
-        """The fencing token, which rises with each grant; of the first path, if there are several."""
-        return self.sequencer.token
+        """The fencing token, which rises with each grant; the highest, if there are several paths."""
+        return max(sequencer.token for sequencer in self._claim().sequencers)
 
     @property
     def sequencer(self) -> Sequencer:

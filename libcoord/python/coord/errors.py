@@ -110,6 +110,12 @@ class NoSpace(Error):
     code = lib.COORD_ERR_NO_SPACE
 
 
+class Forgotten(Error):
+    """The cell has not kept that part of its past."""
+
+    code = lib.COORD_ERR_FORGOTTEN
+
+
 class MaybeApplied(Error):
     """A write got no answer in time. It was applied once, or not at all."""
     code = lib.COORD_ERR_MAYBE_APPLIED

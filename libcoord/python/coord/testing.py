@@ -98,15 +98,25 @@ class Server:
             time.sleep(0.01)
         return False
 
-    def ctl(self, *arguments: str) -> str:
-        """Runs coordctl and returns its output. `ctl("unlock", "--force", path)` makes the code
-        under test lose a lock, and `ctl("session", "kill", id)` its session."""
-        done = subprocess.run([_program("coordctl"), "--endpoints", self.endpoints, *arguments],
+    def _run_coordctl(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run([_program("coordctl"), "--endpoints", self.endpoints, *arguments],
                               env={**os.environ, "COORD_TLS": "", "COORD_CELL": ""},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+
+    def ctl(self, *arguments: str) -> str:
+        """Runs coordctl and returns its output. `ctl("session", "kill", id)` makes the code under
+        test lose its session."""
+        done = self._run_coordctl(*arguments)
         if done.returncode != 0:
             raise RuntimeError(f"coordctl exited with {done.returncode}: {done.stderr.strip()}")
         return done.stdout
+
+    def revoke(self, path: str) -> None:
+        """Takes the lock of `path` by force, so its holders lose it. It does not wait for them, and the
+        code under the lock may call it. Raises RuntimeError if nobody holds the lock."""
+        done = self._run_coordctl("-o", "json", "unlock", "--force", "--wait", "0s", "--", path)
+        if not done.stdout:  # the exit status is also 1 while the revoked holder remains
+            raise RuntimeError(f"cannot revoke {path!r}: {done.stderr.strip()}")
 
     @contextlib.contextmanager
     def outage(self) -> Iterator[None]:

@@ -42,6 +42,9 @@ struct call_returns {
     coord_listing **listing;
     coord_children **children;
     coord_history_page **history;
+    coord_change_page **changes;
+    coord_past_page **past;
+    coord_history_limits *history_limits;
     coord_znode **znode;
     coord_lock_listing **locks;
     coord_session_listing **sessions;
@@ -88,6 +91,7 @@ struct call {
     struct coord_lock *lock;
     void *state;                     /* owned: freed with free() */
     struct sessionless *sessionless; /* owned */
+    uint64_t span;                   /* of its latest request; 0: none */
     uint32_t flags, tries;
     bool in_order;       /* as in struct client_event */
     bool holds_another;  /* as in struct client_event */
@@ -104,13 +108,14 @@ struct call {
     /* The fields from here to `detail` describe the current wait. While it lasts, the group's mutex
      * guards them. */
     struct list link; /* in the group's waiters or conditions, then in results or to_wake */
-    enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE } wait;
+    enum { WAIT_NONE, WAIT_ANSWER, WAIT_CONDITION, WAIT_EXCHANGE, WAIT_READ } wait;
     call_take *take;
     call_condition *condition;
-    struct exchange *exchange; /* counted; the call's latest exchange */
-    bool cached;               /* the answer may be cached */
-    bool queues;               /* the request may wait in a lock's queue */
-    uint64_t behind;           /* for dispatch_await: the last event before the answer */
+    struct exchange *exchange;       /* counted; the call's latest exchange */
+    struct stream_read *stream_read; /* borrowed, during WAIT_READ */
+    bool cached;                     /* the answer may be cached */
+    bool queues;                     /* the request may wait in a lock's queue */
+    uint64_t behind;                 /* for dispatch_await: the last event before the answer */
     coord_error status;
     unsigned cause; /* the cause (cause.h) that goes with `detail` */
 
@@ -178,12 +183,28 @@ coord_error call_close(struct call *c);
 /* Returns the outcome of an answer from the cache, or to a request outside the session. Passes a
  * successful one to `take`, which may be NULL. */
 coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, call_take *take);
+/* Like call_take_answer with c->take, but ends the call's wait with the outcome. It needs the
+ * group's mutex. */
+void call_end_with_answer(struct call *c, const Coord__V1__Answer *answer);
 /* Returns the cause (cause.h) of a server's refusal, or 0. */
 unsigned answer_cause(const Coord__V1__Answer *a);
 /* Returns client_session_had_outage for the session, as of now. It takes session.mutex. */
 bool session_had_outage(struct coord_session *s, int64_t since_ns);
 /* Returns COORD_ERR_INTERNAL, with the detail that a successful answer lacks its data. */
 coord_error call_odd_answer(void);
+
+/* ---- spans (span.c) ---- */
+
+/* Returns the number of the calling thread's span, or 0. */
+uint64_t span_current(void);
+/* As confirmation_ask and confirmation_note, for the client's cell. */
+Coord__V1__Confirmation span_ask(struct coord_client *client, uint64_t span);
+void span_note(struct coord_client *client, uint64_t span, uint64_t term, uint64_t revision);
+/* Returns how long the call may wait after a large message has advanced, or 0. */
+static inline int64_t span_patience_ns(const struct call *c)
+{
+    return c->span != 0 && c->deadline_ns != NEVER_NS ? c->deadline_ns - c->began_ns : 0;
+}
 
 /* ---- waiting (wait.c) ---- */
 
@@ -215,6 +236,14 @@ void call_give_up(struct call *c);
 coord_error call_requeue(struct call *c, coord_error e);
 /* Queues the asynchronous calls whose wait has ended outside a step of the session. */
 void calls_flush(struct call_group *g);
+
+/* ---- stale reads (stream_read.c) ---- */
+
+/* Sends the packed Read on the client's stream of stale reads, and waits; c->take gets the answer.
+ * *ret_fate says what has become of the read, and is borrowed during the wait. */
+coord_error call_stream_read(struct call *c, struct slice read, enum read_fate *ret_fate);
+/* Detaches the read from its call. The caller holds the group's mutex. */
+void stream_read_abandon(struct stream_read *r);
 
 /* ---- requests outside a session (exchange.c) ---- */
 

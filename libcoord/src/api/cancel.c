@@ -13,6 +13,8 @@ void call_give_up(struct call *c)
     } else if (c->wait != WAIT_NONE) {
         if (c->wait == WAIT_EXCHANGE)
             exchange_abandon(c->exchange);
+        else if (c->wait == WAIT_READ)
+            stream_read_abandon(c->stream_read);
         call_wait_end(c, COORD_ERR_CANCELLED);
     }
 }

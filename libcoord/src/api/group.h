@@ -36,6 +36,8 @@ void call_prefetch(const struct call *c);
 void calls_wake(struct list *calls);
 /* Runs the next steps and the callbacks of a list of results, and empties it. No lock is held. */
 void calls_resume(struct list *results);
+/* Ends the waits for a list of struct sent_read, and frees them. No lock is held. */
+void stream_reads_finish(struct list *reads);
 /* Hands a request to the pure session, and waits. No lock is held. */
 coord_error call_submit(struct call *c, struct client_event *event);
 

@@ -7,57 +7,16 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/path_rule.h"
 #include "libcoord/base/utf8.h"
 #include "libcoord/src/inner.h"
 
-enum { PATH_BYTES_MAX = 1024, COMPONENT_BYTES_MAX = 255, LEVELS_MAX = 64 };
 enum { TREE_PATH_BYTES_MAX = 16000 };
-
-static const char *component_wrong(const char *at, size_t length)
-{
-    if (length == 0)
-        return "has an empty component";
-    if (length > COMPONENT_BYTES_MAX)
-        return "has a component longer than 255 bytes";
-    if ((length == 1 && at[0] == '.') || (length == 2 && at[0] == '.' && at[1] == '.'))
-        return "has a component . or ..";
-    for (size_t i = 0; i < length;) {
-        uint32_t code;
-        size_t step = utf8_decode(at + i, length - i, &code);
-        if (step == 0)
-            return "is not UTF-8";
-        if (code < 0x20 || code == 0x7f)
-            return "has a control character";
-        i += step;
-    }
-    return NULL;
-}
-
-static const char *path_wrong(const char *path)
-{
-    if (path[0] != '/')
-        return "does not begin with /";
-    if (strlen(path) > PATH_BYTES_MAX)
-        return "is longer than 1024 bytes";
-    if (path[1] == '\0')
-        return NULL;
-    int levels = 0;
-    for (const char *at = path; *at == '/';) {
-        size_t length = strcspn(++at, "/");
-        const char *wrong = component_wrong(at, length);
-        if (wrong != NULL)
-            return wrong;
-        if (++levels > LEVELS_MAX)
-            return "has more than 64 levels";
-        at += length;
-    }
-    return NULL;
-}
 
 /* Paths in a ZooKeeper tree may be longer. A client that walks one must be able to name them. */
 void path_note_listed(struct coord_client *client, const char *path)
 {
-    if (path_wrong(path) != NULL)
+    if (path_flaw(path) != NULL)
         atomic_store(&client->has_listed_long_path, true);
 }
 
@@ -87,7 +46,7 @@ coord_error path_take(const struct coord_client *client, const char *name, const
                         (int)(length < 64 ? length : 64), cell, client->cell_name);
         path = cell[length] == '\0' ? "/" : cell + length;
     }
-    const char *wrong = path_wrong(path);
+    const char *wrong = path_flaw(path);
     if (wrong != NULL && !is_for_the_cell(client, path))
         return fail(COORD_ERR_INVALID, "%s: %s", name, wrong);
     *ret = check_strdup(path);

@@ -1,6 +1,5 @@
 /* request.c - sends a call's request through the session, and explains the outcome. */
 #include <stdio.h>
-#include <string.h>
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/api/call.h"
@@ -14,20 +13,28 @@ _Static_assert((int)COORD_OK == (int)ERR_OK && (int)COORD_ERR_INVALID == (int)ER
 
 static const char incomplete[] = "the server's answer is incomplete";
 
-/* Released servers send the texts that are matched here, so they must not change. */
 unsigned answer_cause(const Coord__V1__Answer *a)
 {
-    switch (client_status_of(a)) {
-    case ERR_INVALID:
-        return strstr(a->message, ": has no kind") != NULL ? CAUSE_UNKNOWN_REQUEST : 0;
-    case ERR_UNSUPPORTED:
-        if (strcmp(a->message, "permits: an older client holds the queue") == 0)
-            return CAUSE_GATE_HELD;
-        return strstr(a->message, "unknown field") != NULL ? CAUSE_UNKNOWN_FIELD : 0;
-    case ERR_NO_NODE:
-        return strcmp(a->message, "path: no such parent") == 0 ? CAUSE_NO_PARENT : 0;
-    case ERR_UNAVAILABLE:
-        return strncmp(a->message, "to:", 3) == 0 ? CAUSE_SUCCESSOR : 0;
+    switch (a->reason) {
+    case COORD__V1__ANSWER__REASON__UNSAID:
+        /* The only other CANCELLED answers an acquire that has no caller any more. */
+        if (client_status_of(a) == ERR_CANCELLED)
+            return CAUSE_UNSAID | CAUSE_KILLED;
+        return client_status_of(a) != ERR_OK ? CAUSE_UNSAID : 0;
+    case COORD__V1__ANSWER__REASON__UNKNOWN_REQUEST:
+        return CAUSE_UNKNOWN_REQUEST;
+    case COORD__V1__ANSWER__REASON__SESSION_KILLED:
+        return CAUSE_KILLED;
+    case COORD__V1__ANSWER__REASON__NO_PARENT:
+        return CAUSE_NO_PARENT;
+    case COORD__V1__ANSWER__REASON__GATE_HELD:
+        return CAUSE_GATE_HELD;
+    case COORD__V1__ANSWER__REASON__PERMIT_HELD:
+        return CAUSE_PERMIT_HELD;
+    case COORD__V1__ANSWER__REASON__TOO_MANY_CHILDREN:
+        return CAUSE_TOO_MANY_CHILDREN;
+    case COORD__V1__ANSWER__REASON__NO_SUCCESSOR:
+        return CAUSE_SUCCESSOR;
     default:
         return 0;
     }
@@ -128,19 +135,25 @@ coord_error call_take_answer(struct call *c, const Coord__V1__Answer *answer, ca
 {
     coord_error e = (coord_error)client_status_of(answer);
     c->result.revision = answer->revision;
+    if (c->span != 0)
+        span_note(c->client, c->span, answer->confirmed_term, answer->revision);
     if (e != COORD_OK)
         return fail_for(answer_cause(answer), e, "%s", message_of(answer));
     return take == NULL || take(c, answer) ? COORD_OK : call_odd_answer();
 }
 
-/* Returns whether the answer says that the session was killed. The pure session does not learn
- * that from this answer. Released servers send the prefix that is matched here, so it must not
- * change. */
-static bool says_killed(const struct client_effect *e)
+void call_end_with_answer(struct call *c, const Coord__V1__Answer *answer)
 {
-    static const char subject[] = "session: ";
-    return e->status == ERR_CANCELLED && e->answer != NULL &&
-           strncmp(message_of(e->answer), subject, sizeof subject - 1) == 0;
+    coord_error e = (coord_error)client_status_of(answer);
+    c->result.revision = answer->revision;
+    if (e != COORD_OK) {
+        c->cause = answer_cause(answer);
+        (void)snprintf(c->detail, sizeof c->detail, "%s", message_of(answer));
+    } else if (c->take != NULL && !c->take(c, answer)) {
+        e = COORD_ERR_INTERNAL;
+        (void)snprintf(c->detail, sizeof c->detail, "%s", incomplete);
+    }
+    call_wait_end(c, e);
 }
 
 void call_answered(struct call *c, const struct client_effect *e)
@@ -151,11 +164,13 @@ void call_answered(struct call *c, const struct client_effect *e)
     coord_error status = (coord_error)e->status;
     CHECK(e->status != ERR_NOT_LEADER);
     c->result.revision = answer->revision;
+    if (c->span != 0)
+        span_note(c->client, c->span, answer->confirmed_term, answer->revision);
     if (status != COORD_OK) {
         explain(s, c, e);
-        if (says_killed(e))
-            atomic_store(&s->is_killed, true);
         c->cause = answer_cause(answer);
+        if ((c->cause & CAUSE_KILLED) != 0) /* the pure session does not learn that from here */
+            atomic_store(&s->is_killed, true);
         if (c->takes_refusals && e->answer != NULL)
             (void)c->take(c, answer);
     } else if (c->take != NULL && !c->take(c, answer)) {
@@ -206,6 +221,7 @@ coord_error call_submit(struct call *c, struct client_event *event)
         s->closing = true;
     if (reads_own_answer(c, event))
         c->borrowed = stream_borrow(s->stream);
+    s->is_patient |= event->patience_ns != 0;
     c->wait = WAIT_ANSWER;
     call_wait_begin(c);
     session_step(s, event);
@@ -214,9 +230,30 @@ coord_error call_submit(struct call *c, struct client_event *event)
     return call_wait_unlock(c);
 }
 
+static coord_error submit_in_span(struct call *c, struct client_event event)
+{
+    Coord__V1__Confirmation confirmation = span_ask(c->client, c->span);
+    Coord__V1__Read read;
+    Coord__V1__Watch watch;
+    event.patience_ns = span_patience_ns(c);
+    if (event.kind == CLIENT_EVENT_SUBMIT_READ && confirmation_covers(event.read)) {
+        read = *event.read;
+        read.confirmation = &confirmation;
+        event.read = &read;
+    } else if (event.kind == CLIENT_EVENT_WATCH) {
+        watch = *event.watch;
+        watch.confirmation = &confirmation;
+        event.watch = &watch;
+    }
+    return c->session->transport->submit(c, &event);
+}
+
 static coord_error submit(struct call *c, struct client_event *event, call_take *take)
 {
     c->take = take;
+    c->span = span_current();
+    if (c->span != 0 && !client_is_byzantine(c->client))
+        return submit_in_span(c, *event);
     return c->session->transport->submit(c, event);
 }
 

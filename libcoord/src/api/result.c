@@ -15,6 +15,9 @@ void result_release(const coord_result *r)
     FREE(coord_listing_free, listing);
     FREE(coord_children_free, children);
     FREE(coord_history_page_free, history);
+    FREE(coord_change_page_free, changes);
+    FREE(coord_past_page_free, past);
+    FREE(free, history_limits);
     FREE(coord_znode_free, znode);
     FREE(coord_lock_listing_free, locks);
     FREE(coord_session_listing_free, sessions);
@@ -64,6 +67,10 @@ void result_return(coord_result *r, const struct call_returns *ret)
     MOVE(listing);
     MOVE(children);
     MOVE(history);
+    MOVE(changes);
+    MOVE(past);
+    if (ret->history_limits != NULL)
+        *ret->history_limits = *r->history_limits;
     MOVE(znode);
     MOVE(locks);
     MOVE(sessions);

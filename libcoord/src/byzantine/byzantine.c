@@ -295,6 +295,7 @@ const Coord__V1__Answer *byzantine_verdict(const struct call *c, uint32_t asked_
         int equal = 0;
         for (int k = 0; said[i] != NULL && k < JURY_MEMBERS; k++)
             equal += said[k] != NULL && said[k]->status == said[i]->status &&
+                     said[k]->reason == said[i]->reason &&
                      strcmp(said[k]->message, said[i]->message) == 0;
         if (equal >= AGREED_QUORUM)
             return said[i];
@@ -365,7 +366,6 @@ const struct cell_kind byzantine_cell = {
     .beats_bytes_max = 2 << 20,
     .addresses_max = 0, /* status_poll.c takes them from three equal answers */
     .silence = "the Byzantine cell did not answer",
-    .low_level = "the Byzantine cell is below it; see `coordctl level`",
     .no_sessionless = "a Byzantine cell serves no request without a session",
     .no_activity = "a Byzantine cell reports no activity",
 };

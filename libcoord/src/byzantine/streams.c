@@ -207,8 +207,9 @@ static void give_up(struct member_streams *p, const struct jury_result *down)
     struct coord_session *s = p->session;
     char failure[DETAIL_BYTES];
     (void)snprintf(s->why, sizeof s->why, "%s", down->why);
+    s->why_cause = 0;
     if (p->failed != NULL) {
-        unreached_last_failure(p->failed, failure);
+        s->why_cause = unreached_last_failure(p->failed, failure);
         (void)snprintf(s->why, sizeof s->why, "%.50s; %.60s: %.130s", down->why, p->failed->text,
                        failure);
     }

@@ -59,6 +59,8 @@ struct channel {
     int64_t sent_ns;       /* when flush_now_or_soon last wrote at once; 0 after a read */
     /* When the loan is recalled; NEVER_NS: the last one was returned in time. */
     int64_t loan_end_ns;
+    struct stream *parked;           /* borrowed; see stream_calls.is_parked; may be NULL */
+    struct delivery *parked_message; /* owned; may be NULL */
 };
 
 struct stream {
@@ -101,18 +103,25 @@ static void stream_unref(struct stream *s)
 
 /* ---- results ---- */
 
+static void delivery_free(struct delivery *d)
+{
+    buffer_release(&d->bytes);
+    free(d);
+}
+
 static void deliver_message(struct task *task)
 {
     struct delivery *d = container_of(task, struct delivery, task);
-    d->stream->calls->message(d->stream->owner, d->stream, buffer_slice(&d->bytes));
-    buffer_release(&d->bytes);
-    free(d);
+    if (!d->stream->calls->is_parked)
+        d->stream->calls->message(d->stream->owner, d->stream, buffer_slice(&d->bytes));
+    delivery_free(d);
 }
 
 static void deliver_end(struct task *task)
 {
     struct stream *s = container_of(task, struct stream, ending);
-    s->calls->end(s->owner, s, s->outcome, s->why);
+    if (!s->calls->is_parked)
+        s->calls->end(s->owner, s, s->outcome, s->why);
     stream_unref(s);
 }
 
@@ -123,7 +132,12 @@ static void on_message(struct h2_call *call, struct buffer bytes)
     struct stream *s = container_of(call, struct stream, call);
     struct delivery *d = check_malloc(sizeof *d);
     *d = (struct delivery){.task.run = deliver_message, .stream = s, .bytes = bytes};
-    poller_defer(s->channel->poller, &d->task);
+    if (s != s->channel->parked)
+        poller_defer(s->channel->poller, &d->task);
+    else if (s->channel->parked_message == NULL)
+        s->channel->parked_message = d;
+    else
+        delivery_free(d);
 }
 
 static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *why)
@@ -137,7 +151,19 @@ static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *wh
     if (s->channel->closed != NULL)
         call->cause = s->channel->cause;
     s->ending.run = deliver_end;
-    poller_post(s->channel->poller, &s->ending);
+    if (s != s->channel->parked)
+        poller_post(s->channel->poller, &s->ending);
+}
+
+/* Queues what the parked stream has kept. The mutex is held. */
+static void unpark(struct channel *c)
+{
+    if (c->parked_message != NULL)
+        poller_post(c->poller, &c->parked_message->task);
+    if (c->parked->why != NULL)
+        poller_post(c->poller, &c->parked->ending);
+    c->parked = NULL;
+    c->parked_message = NULL;
 }
 
 /* ---- writing; the mutex is held ---- */
@@ -145,6 +171,19 @@ static void on_end(struct h2_call *call, enum h2_outcome outcome, const char *wh
 static bool is_connected(const struct channel *c)
 {
     return c->wire.poller != NULL;
+}
+
+static bool is_local(const struct channel *c)
+{
+    struct sockaddr own = {.sa_family = AF_UNSPEC};
+    socklen_t length = sizeof own;
+    return getsockname(c->wire.source.fd, &own, &length) == 0 && own.sa_family == AF_UNIX;
+}
+
+static void cancel_parked_if_local(struct channel *c)
+{
+    if (c->parked != NULL && c->parked->why == NULL && is_connected(c) && is_local(c))
+        h2_cancel(&c->h2, &c->parked->call);
 }
 
 static void flush(struct channel *c)
@@ -307,6 +346,7 @@ static const char *advance_connect(struct channel *c)
     c->dial = NULL;
     c->heard_ns = now_ns();
     int error = wire_open(&c->wire, c->poller, fd, begin_tls(c->server), on_socket);
+    cancel_parked_if_local(c);
     return error != 0 ? reason_of_errno(error) : check_silence(c);
 }
 
@@ -428,14 +468,34 @@ struct stream *stream_open(struct channel *c, const struct stream_calls *calls, 
     atomic_init(&s->references, 2);
     atomic_fetch_add(&c->references, 1);
     pthread_mutex_lock(&c->mutex);
+    if (calls->is_parked) {
+        CHECK(c->parked == NULL);
+        c->parked = s;
+    }
     if (c->closed == NULL) {
         h2_begin(&c->h2, &s->call);
+        cancel_parked_if_local(c);
     } else {
         buffer_release(&s->call.metadata);
         on_end(&s->call, c->h2.ready ? H2_REFUSED : H2_FAILED, c->closed);
     }
     pthread_mutex_unlock(&c->mutex);
     return s;
+}
+
+bool stream_adopt(struct stream *s, const struct stream_calls *calls, void *owner)
+{
+    struct channel *c = s->channel;
+    pthread_mutex_lock(&c->mutex);
+    CHECK(s == c->parked);
+    bool is_usable = s->why == NULL || s->outcome == H2_OK;
+    if (is_usable) {
+        s->calls = calls;
+        s->owner = owner;
+        unpark(c);
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return is_usable;
 }
 
 void stream_send(struct stream *s, struct slice bytes)
@@ -474,13 +534,6 @@ int stream_status(const struct stream *s)
     return s->call.status;
 }
 
-static bool is_local(const struct channel *c)
-{
-    struct sockaddr own = {.sa_family = AF_UNSPEC};
-    socklen_t length = sizeof own;
-    return getsockname(c->wire.source.fd, &own, &length) == 0 && own.sa_family == AF_UNIX;
-}
-
 int64_t stream_heard_ns(struct stream *s)
 {
     struct dialled channel;
@@ -497,7 +550,8 @@ struct stream_transfers stream_transfers(struct stream *s)
         c->upload_ns = now_ns() - ms_to_ns(age_ms);
     struct stream_transfers t = {.own_ns = s->call.transfer_ns,
                                  .upload_ns = c->upload_ns,
-                                 .any_ns = ns_max(c->h2.transfer_ns, c->upload_ns)};
+                                 .any_ns = ns_max(c->h2.transfer_ns, c->upload_ns),
+                                 .is_partial = s->call.response.prefix_bytes > 0};
     pthread_mutex_unlock(&c->mutex);
     return t;
 }
@@ -551,6 +605,8 @@ void stream_drop(struct stream *s)
         return;
     struct channel *c = s->channel;
     pthread_mutex_lock(&c->mutex);
+    if (s == c->parked)
+        unpark(c);
     if (s->why == NULL) {
         if (!list_empty(&s->call.queue) && !c->wire.full)
             flush(c); /* its last message may end a session */

@@ -37,6 +37,10 @@ struct stream_calls {
     size_t joined_bytes_max; /* as in struct h2_call */
     bool is_urgent;          /* as in struct h2_call */
     bool is_early;           /* as in struct h2_call */
+    /* The stream has no owner, `message` or `end` until stream_adopt. It keeps its first message
+     * and its end meanwhile. A channel has at most one such stream. On a UNIX socket it fails
+     * unsent, because a round trip costs little there, and a forwarded user loses its identity. */
+    bool is_parked;
     void (*message)(void *owner, struct stream *stream, struct slice bytes);
     /* Reports the end of the stream, exactly once and after all messages. `why` is "" for H2_OK. */
     void (*end)(void *owner, struct stream *stream, enum h2_outcome outcome, const char *why);
@@ -45,6 +49,9 @@ struct stream_calls {
  * describes. */
 struct stream *stream_open(struct channel *c, const struct stream_calls *calls, void *owner,
                            struct buffer metadata);
+/* Gives a parked stream an owner, who then gets what has arrived. Returns false, and leaves it
+ * parked, if it has failed. */
+bool stream_adopt(struct stream *s, const struct stream_calls *calls, void *owner);
 void stream_send(struct stream *s, struct slice bytes);
 /* True if the stream's channel uses a UNIX socket, or is not connected. */
 bool stream_is_local(struct stream *s);
@@ -57,6 +64,7 @@ struct stream_transfers {
     int64_t own_ns;    /* a message that arrives on this stream */
     int64_t upload_ns; /* a message that is being sent, on any stream */
     int64_t any_ns;    /* any message, in either direction */
+    bool is_partial;   /* a message on this stream has arrived only in part */
 };
 struct stream_transfers stream_transfers(struct stream *s);
 size_t stream_unsent_bytes(struct stream *s);

@@ -11,6 +11,7 @@
 #include "libcoord/src/api/options.h"
 #include "libcoord/src/inner.h"
 #include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/io/first_get.h"
 #include "libcoord/src/io/thread.h"
 #include "libcoord/src/io/tls_folder.h"
 #include "libcoord/src/io/uncancellable.h"
@@ -37,6 +38,7 @@ void client_unref(struct coord_client *c)
     pthread_mutex_destroy(&c->own_mutex);
     for (int i = 0; i < H2_METADATA_MAX; i++)
         free(c->metadata[i].value);
+    read_stream_release(c);
     search_release(&c->search);
     pthread_mutex_destroy(&c->search_mutex);
     dispatch_release(&c->dispatch);
@@ -180,7 +182,7 @@ static coord_error check_options(const coord_client_options *o)
 }
 
 static coord_error client_open(const char *endpoints, const coord_client_options *options,
-                               bool loop, coord_client **ret_client)
+                               bool loop, const struct first_get *get, coord_client **ret_client)
 {
     UNCANCELLABLE;
     const coord_client_options o = *client_options_or_default(options);
@@ -214,6 +216,10 @@ static coord_error client_open(const char *endpoints, const coord_client_options
     if (strcmp(cell, "local") != 0)
         (void)snprintf(c->wanted_name, sizeof c->wanted_name, "%s", cell);
     bool waits = !loop && (o.flags & COORD_CLIENT_NO_WAIT) == 0;
+    if (get != NULL) {
+        CHECK(waits);
+        first_get_prepare(c, get);
+    }
     discover_begin(c, waits ? deadline_of(o.connect_timeout_ms) : NEVER_NS);
     if (waits && !discover_wait(c)) {
         char why[DETAIL_BYTES];
@@ -229,13 +235,19 @@ static coord_error client_open(const char *endpoints, const coord_client_options
 coord_error coord_client_open(const char *endpoints, const coord_client_options *options,
                               coord_client **ret_client)
 {
-    return client_open(endpoints, options, false, ret_client);
+    return client_open(endpoints, options, false, NULL, ret_client);
+}
+
+coord_error client_open_to_get(const char *endpoints, const coord_client_options *options,
+                               const struct first_get *get, coord_client **ret_client)
+{
+    return client_open(endpoints, options, false, get, ret_client);
 }
 
 coord_error coord_client_open_loop(const char *endpoints, const coord_client_options *options,
                                    coord_client **ret_client)
 {
-    return client_open(endpoints, options, true, ret_client);
+    return client_open(endpoints, options, true, NULL, ret_client);
 }
 
 const char *coord_client_cell(const coord_client *client)

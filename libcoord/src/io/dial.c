@@ -178,7 +178,7 @@ const char *dial_advance(struct dial *d, int *ret_fd)
 
 unsigned dial_cause(const struct dial *d)
 {
-    return d->pending_count > 0 || d->error == ETIMEDOUT ? CAUSE_NO_ANSWER : 0;
+    return d->pending_count > 0 ? CAUSE_NO_ANSWER : cause_of_errno(d->error);
 }
 
 const char *dial_overdue(const struct dial *d)

@@ -16,7 +16,7 @@ struct dial *dial_new(struct poller *poller, struct timer *timer, const struct e
 /* Starts the connection attempts that are due. Returns why connecting has failed, or NULL. *ret_fd
  * is the connected socket, which the caller then owns, or -1 if there is none yet. */
 const char *dial_advance(struct dial *d, int *ret_fd);
-/* Returns CAUSE_NO_ANSWER if the failure of dial_advance was a timeout, else 0. */
+/* Returns the cause (cause.h) of the failure of dial_advance, or 0. */
 unsigned dial_cause(const struct dial *d);
 /* Returns the error message for a timeout now, which says whether it was resolving or
  * connecting. */

@@ -31,7 +31,7 @@ void session_unref(struct coord_session *s)
 {
     if (s == NULL || atomic_fetch_sub(&s->references, 1) != 1)
         return;
-    CHECK(s->stream == NULL && list_empty(&s->calls.waiters) && list_empty(&s->orphans));
+    CHECK(s->stream == NULL && list_empty(&s->calls.waiters) && list_empty(&s->revocations));
     client_effects_release(&s->out);
     client_session_free(s->pure);
     if (s->transport->release != NULL)
@@ -114,6 +114,7 @@ static void connect_to(struct coord_session *s, const struct client_effect *e)
         return;
     }
     (void)snprintf(s->why, sizeof s->why, "%.200s: invalid server address", e->address);
+    s->why_cause = 0;
     s->link_failed = true;
 }
 
@@ -162,6 +163,7 @@ static bool next(struct coord_session *s, struct client_event *ret)
 static void lose_stream(struct coord_session *s, const char *why)
 {
     (void)snprintf(s->why, sizeof s->why, "%.80s: %.160s", s->route.server->address, why);
+    s->why_cause = s->stream != NULL ? stream_cause(s->stream) : 0;
     leave(s);
     session_step(s, &(struct client_event){.kind = CLIENT_EVENT_LINK_DOWN, .link = s->link});
 }
@@ -317,40 +319,43 @@ static void watched(struct coord_session *s, const Coord__V1__Event *event, bool
         dispatch_event(&s->client->dispatch, w, event);
 }
 
-/* A revoked lock that the application cannot release: it is the
- * previous process's, or its acquire or adoption has not returned. That call may be waiting for a
- * renewal, which the cell withholds until the release. */
-struct orphan {
+/* What the cell is to hear of a revoked lock.
+ *
+ * One that the application holds is acknowledged, so that the session's other locks stay. Any other
+ * is released: it is the previous process's, or its acquire or adoption has not returned. That call
+ * may be waiting for a renewal, which the cell withholds until the release. */
+struct revocation {
     struct list link;
-    uint64_t handle;
-    char *path; /* owned */
+    uint64_t handle, generation;
+    char *path; /* owned; NULL: the lock is only acknowledged */
 };
 
 static void revoked(struct coord_session *s, const Coord__V1__Event *event)
 {
-    if (locks_revoked(s, event->handle))
+    bool is_in_use = locks_revoked(s, event->handle);
+    if (!is_in_use)
+        s->withholds_orphan = s->resumes_locks;
+    if (is_in_use ? !event->may_acknowledge : s->withholds_orphan)
         return;
-    s->withholds_orphan = s->resumes_locks;
-    if (s->withholds_orphan)
-        return;
-    struct orphan *o = check_calloc(1, sizeof *o);
-    o->handle = event->handle;
-    o->path = check_strdup(event->path);
-    list_append(&s->orphans, &o->link);
+    struct revocation *r = check_calloc(1, sizeof *r);
+    r->handle = event->handle;
+    r->generation = event->generation;
+    r->path = is_in_use ? NULL : check_strdup(event->path);
+    list_append(&s->revocations, &r->link);
 }
 
-static struct orphan *take_orphan(struct coord_session *s)
+static struct revocation *take_revocation(struct coord_session *s)
 {
-    struct list *first = list_first(&s->orphans);
+    struct list *first = list_first(&s->revocations);
     if (first != NULL)
         list_remove(first);
-    return container_of_or_null(first, struct orphan, link);
+    return container_of_or_null(first, struct revocation, link);
 }
 
-static void orphan_free(struct orphan *o)
+static void revocation_free(struct revocation *r)
 {
-    free(o->path);
-    free(o);
+    free(r->path);
+    free(r);
 }
 
 static void carry_out(struct coord_session *s, struct client_effect *e)
@@ -460,9 +465,13 @@ void session_settle(struct coord_session *s)
     int64_t wake_ns = ns_min(next_step_ns(s), calls_stepped(&s->calls));
     wake_ns = ns_min(wake_ns, margin_ns);
     session_wake_at(s, ns_min(wake_ns, s->transport->wake_at(s)));
-    commands_stepped(s);
-    for (struct orphan *o; (o = take_orphan(s)) != NULL; orphan_free(o))
-        lock_let_go(s, o->path, o->handle); /* a step of its own */
+    commands_stepped(s); /* first, so that no later renewal gives a revoked command more time */
+    for (struct revocation *r; (r = take_revocation(s)) != NULL; revocation_free(r)) {
+        if (r->path != NULL) /* each is a step of its own */
+            lock_let_go(s, r->path, r->handle);
+        else
+            lock_acknowledge_revoked(s, r->handle, r->generation);
+    }
 }
 
 /* Whoever calls it sees to it that callbacks run. */
@@ -490,7 +499,7 @@ void session_look(struct coord_session *s)
 /* Only a session that waits for its server needs these times, which cost a system call. */
 static void note_transfers(struct coord_session *s, struct client_event *event)
 {
-    if (s->stream == NULL || (!s->renews && !s->route.is_proxied))
+    if (s->stream == NULL || (!s->renews && !s->route.is_proxied && !s->is_patient))
         return;
     struct stream_transfers t = stream_transfers(s->stream);
     event->transfer_ns = t.any_ns;
@@ -568,6 +577,8 @@ static void take_end(struct coord_session *s, enum h2_outcome outcome, const cha
     enum route_verdict verdict = ROUTE_FAILS;
     if (outcome != H2_OK)
         unreached_note_failure(server, why, stream_cause(s->stream));
+    if (outcome != H2_OK && (stream_cause(s->stream) & CAUSE_WRONG_CELL) != 0)
+        unreached_note_turned_away(server, why);
     if (outcome == H2_UNAUTHENTICATED)
         conn_refused(server, s->route.connection, why);
     (void)search_enter(s->client);
@@ -642,6 +653,7 @@ void session_keepalive(struct coord_client *c, const Coord__V1__KeepAliveReply *
             .status = (enum err)a->status,
             .stamp = a->stamp,
             .sessions_count = reply->sessions_count,
+            .quorum_trip_ms = reply->quorum_trip_ms,
         };
         pthread_mutex_lock(&s->mutex);
         drop_obsolete_timer(s);

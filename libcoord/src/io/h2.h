@@ -33,8 +33,8 @@ struct h2_call {
     /* Queued messages are concatenated up to this size until they begin to leave, which merges
      * protobuf messages. 0: a unary call, whose side ends after one message. */
     size_t joined_bytes_max;
-    /* If it is the first call, it is sent before the server's SETTINGS arrive. It must be
-     * repeatable, because callers assume that nothing has reached a server that has sent no
+    /* If it is one of the first two calls, it is sent before the server's SETTINGS arrive. It must
+     * be repeatable, because callers assume that nothing has reached a server that has sent no
      * SETTINGS. */
     bool is_early;
     bool is_urgent; /* it carries KeepAlives, so it never waits for H2_BEGUN_BYTES_MAX */

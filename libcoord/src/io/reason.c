@@ -5,6 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+unsigned cause_of_errno(int error)
+{
+    if (error == ECONNRESET || error == EPIPE)
+        return CAUSE_HUNG_UP;
+    return error == ETIMEDOUT ? CAUSE_NO_ANSWER : 0;
+}
+
 const char *reason_of_errno(int error)
 {
     switch (error) {

@@ -7,11 +7,15 @@
 #include "libcoord/src/api/cause.h"
 
 #define NO_ANSWER "no answer in time"
+/* Begins the text that goes with CAUSE_UNKNOWN_CELL. The names of the cells follow. */
+#define UNKNOWN_CELL "unknown cell: this server has "
 
 enum { DETAIL_BYTES = 256 }; /* of coord_error_detail, with the NUL */
 
 /* A constant. */
 const char *reason_of_errno(int error);
+/* Returns the cause (cause.h) that goes with that text, or 0. */
+unsigned cause_of_errno(int error);
 /* Decodes text such as a grpc-message. Control characters become spaces. */
 void percent_decode(struct slice encoded, char ret[DETAIL_BYTES]);
 /* Appends "address: why" for one more server, if it fits. */

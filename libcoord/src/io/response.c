@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/reasons.h"
 #include "libcoord/src/session/session.h"
 
 enum {
@@ -20,6 +21,7 @@ enum {
 void response_release(struct response *r)
 {
     free(r->text);
+    free(r->cells);
     buffer_release(&r->message);
     *r = (struct response){0};
 }
@@ -49,6 +51,11 @@ void response_header(struct response *r, struct slice name, struct slice value)
     } else if (slice_equal(name, slice_of_string("grpc-message")) && value.length > 0) {
         r->text = check_realloc(r->text, DETAIL_BYTES);
         percent_decode(value, r->text);
+    } else if (slice_equal(name, slice_of_string(TRAILER_REASON))) {
+        r->reason = status_of(value);
+    } else if (slice_equal(name, slice_of_string(TRAILER_CELLS))) {
+        r->cells = check_realloc(r->cells, DETAIL_BYTES);
+        percent_decode(value, r->cells);
     }
 }
 
@@ -108,6 +115,8 @@ bool response_end(const struct response *r, char why[DETAIL_BYTES])
         return refuse(why, "not a Coord server: it does not know the method");
     if (r->grpc_status == STATUS_DEADLINE_EXCEEDED)
         return refuse(why, NO_ANSWER);
+    if ((response_cause(r) & CAUSE_UNKNOWN_CELL) != 0)
+        return refuse(why, UNKNOWN_CELL "%s", r->cells != NULL ? r->cells : "");
     if (r->grpc_status != 0 && r->text != NULL)
         return refuse(why, "%s", r->text);
     if (r->grpc_status != 0)
@@ -115,18 +124,39 @@ bool response_end(const struct response *r, char why[DETAIL_BYTES])
     return r->prefix_bytes == 0 || refuse(why, "the server ended the call inside a message");
 }
 
-/* Released servers send the texts that are matched here, so they must not change. */
+static unsigned cause_of_reason(int reason)
+{
+    switch (reason) {
+    case REASON_TOO_MANY_CONNECTIONS:
+        return CAUSE_CONNECTIONS;
+    case REASON_EPOCH_WAITS:
+        return CAUSE_EPOCH_WAITS;
+    case REASON_SEAT_EMPTY:
+        return CAUSE_SEAT_EMPTY;
+    case REASON_ALL_SEATS_EMPTY:
+        return CAUSE_SEAT_EMPTY | CAUSE_ALL_SEATS_EMPTY;
+    case REASON_NOT_ADMITTED:
+        return CAUSE_NOT_ADMITTED;
+    case REASON_ADMISSIONS_UNUSABLE:
+        return CAUSE_ADMISSIONS_UNUSABLE;
+    default:
+        return 0;
+    }
+}
+
 unsigned response_cause(const struct response *r)
 {
-    const char *text = r->text != NULL && r->grpc_status > 0 ? r->text : "";
-    if (r->grpc_status == STATUS_DEADLINE_EXCEEDED)
+    switch (r->grpc_status) {
+    case STATUS_DEADLINE_EXCEEDED:
         return CAUSE_NO_ANSWER;
-    if (r->grpc_status == STATUS_UNAUTHENTICATED &&
-        (strstr(text, "certificate") != NULL || strstr(text, "TLS") != NULL))
-        return CAUSE_CERTIFICATE;
-    if (strstr(text, "too many connections") == text)
-        return CAUSE_CONNECTIONS;
-    if (strstr(text, EPOCH_WAITS) != NULL)
-        return CAUSE_EPOCH_WAITS;
-    return strstr(text, EPOCH_OUTDATED) != NULL ? CAUSE_OUTDATED : 0;
+    case STATUS_UNAUTHENTICATED:
+        return CAUSE_CERTIFICATE | cause_of_reason(r->reason);
+    case STATUS_FAILED_PRECONDITION:
+        if (r->reason == REASON_OUTDATED)
+            return CAUSE_OUTDATED;
+        return CAUSE_WRONG_CELL | (r->reason == REASON_OTHER_CELL ? CAUSE_OTHER_CELL : 0) |
+               (r->reason == REASON_UNKNOWN_CELL ? CAUSE_UNKNOWN_CELL : 0);
+    default:
+        return r->grpc_status > 0 ? cause_of_reason(r->reason) : 0;
+    }
 }

@@ -19,7 +19,9 @@ enum {
 struct response {
     int http_status, grpc_status;
     bool is_grpc, has_status;
-    char *text; /* owned; the decoded grpc-message, or NULL */
+    char *text;  /* owned; the decoded grpc-message, or NULL */
+    char *cells; /* owned; TRAILER_CELLS, or NULL */
+    int reason;  /* TRAILER_REASON; -1 if it is malformed */
     uint8_t prefix[MESSAGE_PREFIX_BYTES];
     uint8_t prefix_bytes;  /* bytes of `prefix` that have arrived */
     uint32_t length;       /* the message's length, once its prefix is complete */

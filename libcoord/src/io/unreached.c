@@ -44,10 +44,16 @@ void unreached_note_failure(struct conn *c, const char *why, unsigned cause)
     c->failure_ns = now_ns();
     c->failure_cause = cause;
     note_epoch_refusal(c);
-    if (cause == CAUSE_CONNECTIONS) {
-        (void)snprintf(c->client->limit_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
-        c->client->limit_refusal_ns = now_ns();
-    }
+    pthread_mutex_unlock(&c->client->mutex);
+    if (cause == CAUSE_CONNECTIONS)
+        unreached_note_turned_away(c, why);
+}
+
+void unreached_note_turned_away(struct conn *c, const char *why)
+{
+    pthread_mutex_lock(&c->client->mutex);
+    (void)snprintf(c->client->limit_refusal, DETAIL_BYTES, "%.80s: %.160s", c->text, why);
+    c->client->limit_refusal_ns = now_ns();
     pthread_mutex_unlock(&c->client->mutex);
 }
 

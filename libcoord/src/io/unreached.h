@@ -13,8 +13,10 @@ void unreached_note_failure(struct conn *c, const char *why, unsigned cause);
 /* Records that a call ended as H2_UNAUTHENTICATED. Error messages prefer this reason to ordinary
  * failures. */
 void unreached_note_refusal(struct conn *c, const char *why);
-/* Writes the last reason from unreached_note_refusal to `ret`, or else the last refusal by a limit
- * on connections. Returns false if neither is recent. */
+/* Records a refusal by a limit on connections, or of a session by another cell. */
+void unreached_note_turned_away(struct conn *c, const char *why);
+/* Writes the last reason from unreached_note_refusal to `ret`, or else the last one from
+ * unreached_note_turned_away. Returns false if neither is recent. */
 bool unreached_refusal(struct coord_client *client, char ret[DETAIL_BYTES]);
 /* Records as a failure that the server answered from an earlier epoch, and writes the reason to
  * `ret`. The reason assumes that the server is in epoch 1. */

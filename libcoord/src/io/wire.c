@@ -26,11 +26,10 @@ static void hang_up(struct wire *w)
 static const char *socket_read(struct wire *w, size_t most, struct slice *ret)
 {
     ssize_t got = recv(w->source.fd, w->poller->scratch, most, MSG_DONTWAIT);
-    if (got == 0)
-        return reason_of_errno(ECONNRESET);
-    if (got < 0 && errno != EAGAIN && errno != EINTR) {
-        w->cause = errno == ETIMEDOUT ? CAUSE_NO_ANSWER : 0;
-        return reason_of_errno(errno);
+    if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
+        int error = got == 0 ? ECONNRESET : errno;
+        w->cause = cause_of_errno(error);
+        return reason_of_errno(error);
     }
     *ret = slice_of(w->poller->scratch, got > 0 ? (size_t)got : 0);
     return NULL;
@@ -74,7 +73,7 @@ static const char *read_encrypted(struct wire *w, struct slice *ret)
         return t->failure;
     const char *failure = socket_read(w, POLLER_READ_BYTES - TLS_RECORD_BYTES_MAX, ret);
     if (failure != NULL && !t->established) {
-        w->cause = CAUSE_CERTIFICATE;
+        w->cause = CAUSE_CERTIFICATE | CAUSE_HUNG_UP;
         return "connection closed in the TLS handshake: does the server have tls = off?";
     }
     if (failure != NULL)

@@ -38,7 +38,8 @@ static coord_error set(struct call *c, coord_session *session, const char *path,
     m.path = c->path;
     m.entries = pointers;
     m.n_entries = count;
-    m.revision = if_revision;
+    m.only_if_none = if_revision == COORD_ACL_NO_LIST;
+    m.revision = m.only_if_none ? 0 : if_revision;
     c->in_order = c->is_async;
     return call_write(c, WRITE_OF(SET_ACL, set_acl, &m), NULL);
 }

@@ -86,10 +86,6 @@ static coord_error release_unless_safe(struct call *c, coord_error e)
 
 static coord_error granted(struct call *c, coord_error e)
 {
-    /* A cell that lacks `transient` and `permits` may report only an unknown field. */
-    if (e == COORD_ERR_UNSUPPORTED && (detail_cause() & CAUSE_UNKNOWN_FIELD) != 0)
-        return fail(e, "a transient lock or a semaphore needs feature level 5, and %s",
-                    client_kind(c->client)->low_level);
     if (e != COORD_OK)
         return e;
     call_then(c, release_unless_safe);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/ops/candidacy.h"
 #include "libcoord/src/ops/ops.h"
 
 struct adoption {
@@ -52,7 +53,7 @@ static bool take_lock(struct call *c, const Coord__V1__Answer *answer)
         a->found = true;
         lock->handle = holder->handle;
         lock->generation = holder->generation;
-        lock->elects = c->session->resumes_locks && (holder->handle & HANDLE_ELECTS_NOBODY) == 0;
+        lock->elects = c->session->resumes_locks && candidacy_of_claim(holder);
         lock->sequencer = sequencer_text(node->session->client->cell, node->instance, exclusive,
                                          holder->generation, node->path);
         list_append(&node->session->locks, &lock->place);

@@ -13,6 +13,7 @@ static void hide_lock(coord_stat *stat)
 {
     stat->lock_generation = 0;
     stat->lock_exclusive = stat->lock_shared = stat->lock_delayed = stat->transient = false;
+    stat->elected = COORD_ELECTED_NO;
     stat->lock_holders_count = stat->lock_waiters_count = 0;
     stat->modified_revision = higher(higher(stat->instance, stat->content_generation),
                                      higher(stat->acl_generation, stat->children_generation));

@@ -47,7 +47,7 @@ static coord_error found(struct call *c, coord_error e)
     if (missing && o.if_content_generation != 0)
         return e;
     if (!missing && stat->owner_session != c->session->id)
-        return fail(COORD_ERR_NODE_EXISTS, "path: the node exists and %s",
+        return fail(COORD_ERR_NODE_EXISTS, "the node exists and %s",
                     stat->owner_session == 0 ? "is permanent" : "belongs to another session");
     call_then(c, written);
     if (missing)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/ops/candidacy.h"
 #include "libcoord/src/ops/ops.h"
 
 /* A name is shown as it came, but an answer without one is not an error here. */
@@ -171,6 +172,8 @@ static coord_claim *take_claims(Coord__V1__LockClaim **from, size_t count)
             .host = copy(from[i]->host),
             .exclusive = from[i]->mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE,
             .revoking = from[i]->revoking,
+            .awaits_permits = from[i]->awaits_permits,
+            .candidate = candidacy_of_claim(from[i]),
         };
     }
     return claims;

@@ -104,6 +104,7 @@ void lock_free(struct coord_lock *lock)
 bool locks_revoked(struct coord_session *s, uint64_t handle)
 {
     bool handed_out = false;
+    int64_t now = now_ns();
     for (struct list *at = s->locks.next; at != &s->locks; at = at->next) {
         struct coord_lock *lock = container_of(at, struct coord_lock, place);
         if (lock->handle != handle)
@@ -112,10 +113,22 @@ bool locks_revoked(struct coord_session *s, uint64_t handle)
         if (lock->lost)
             continue;
         lock->lost = true;
+        lock->revoked_until_ns = now + client_session_safe_ns(s->pure, now);
         if (lock->handed_out && s->on_loss != NULL)
             dispatch_loss(&s->client->dispatch, s, lock);
     }
     return handed_out;
+}
+
+int64_t locks_revoked_safe_ns(const struct coord_session *s, int64_t now)
+{
+    int64_t safe_ns = NEVER_NS;
+    for (const struct list *at = s->locks.next; at != &s->locks; at = at->next) {
+        const struct coord_lock *lock = container_of(at, const struct coord_lock, place);
+        if (lock->lost && lock->handed_out)
+            safe_ns = ns_min(safe_ns, ns_max(lock->revoked_until_ns - now, 0));
+    }
+    return safe_ns;
 }
 
 bool locks_are_in_use(const struct coord_session *s)
@@ -167,9 +180,14 @@ const char *coord_lock_sequencer(const coord_lock *lock)
     return lock == NULL || is_inherited(lock) ? "" : lock->sequencer;
 }
 
+/* An earlier holder of any path got its last grant while it held that path. So its token is below
+ * this lock's generation of that path. */
 uint64_t coord_lock_token(const coord_lock *lock)
 {
-    return lock == NULL || is_inherited(lock) ? 0 : lock->generation;
+    uint64_t token = 0;
+    for (; lock != NULL && !is_inherited(lock); lock = lock->next)
+        token = lock->generation > token ? lock->generation : token;
+    return token;
 }
 
 coord_session *coord_lock_session(const coord_lock *lock)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "libcoord/base/check.h"
+#include "libcoord/src/ops/candidacy.h"
 #include "libcoord/src/ops/ops.h"
 
 void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
@@ -23,6 +24,7 @@ void stat_take(coord_stat *ret, const Coord__V1__Stat *stat)
         .owner_session = stat->owner_session,
         .lock_exclusive = stat->lock_mode == COORD__V1__LOCK_MODE__LOCK_EXCLUSIVE,
         .lock_shared = stat->lock_mode == COORD__V1__LOCK_MODE__LOCK_SHARED,
+        .elected = candidacy_of_holder(stat),
         .lock_holders_count = stat->lock_holders_count,
         .lock_waiters_count = stat->lock_waiters_count,
         .lock_delayed = stat->lock_delayed,

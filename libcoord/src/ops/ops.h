@@ -45,6 +45,9 @@ coord_error write_options_check(const coord_write_options *o, uint32_t flags);
 /* Validates read options, which may be NULL, and returns their freshness in *ret. */
 coord_error read_options_check(const coord_read_options *o, coord_freshness *ret);
 
+/* Follows a request about the past. It turns the refusal of a server that does not know the request
+ * into COORD_ERR_UNSUPPORTED (past.c). */
+call_step op_explain_no_past;
 /* Serves a Get from the cache, or sends one whose answer may be cached (cached.c). */
 coord_error op_cached(struct call *c, call_take *take);
 /* Fails with COORD_ERR_UNSUPPORTED if `refusal`, a text of struct cell_kind, is not NULL. */

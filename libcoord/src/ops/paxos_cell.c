@@ -12,5 +12,4 @@ const struct cell_kind paxos_cell = {
     .beats_bytes_max = CLIENT_SESSION_MESSAGE_BYTES_MAX,
     .addresses_max = LEARNED_MAX,
     .silence = "no leader answered",
-    .low_level = "the cell is below it; see `coordctl level`",
 };

@@ -27,6 +27,19 @@ void lock_let_go(struct coord_session *s, char *path, uint64_t handle)
     session_step(s, &event);
 }
 
+void lock_acknowledge_revoked(struct coord_session *s, uint64_t handle, uint64_t generation)
+{
+    Coord__V1__AcknowledgeRevoked m = COORD__V1__ACKNOWLEDGE_REVOKED__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    m.handle = handle;
+    m.generation = generation;
+    write.op_case = COORD__V1__WRITE__OP_ACKNOWLEDGE_REVOKED;
+    write.acknowledge_revoked = &m;
+    struct client_event event = {
+        .kind = CLIENT_EVENT_LET_GO, .write = &write, .deadline_ns = NEVER_NS};
+    session_step(s, &event);
+}
+
 /* Submits a release that has no deadline and no waiting call. session.mutex is held. */
 static void submit_release(const struct coord_lock *lock)
 {

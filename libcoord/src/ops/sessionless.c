@@ -79,6 +79,7 @@ static coord_error ask_current(struct call *c, const Coord__V1__ExecuteRequest *
         .patience_ms = c->client->is_short_lived
                            ? TRANSFER_MS_MAX
                            : ns_max(silence_ms, client_patience_ms(c->client)),
+        .transfer_ms = span_patience_ns(c) / NS_PER_MS,
         .route = q->asks_status || !q->writes ? ROUTE_READ : ROUTE_WRITE,
         .after_term = q->term,
     };

@@ -95,8 +95,9 @@ static coord_error requested(struct call *c, coord_error e)
     if (status != ERR_UNAVAILABLE || !h->has_peers || refuses_heir_for_good(c, answer))
         return status == ERR_NOT_LEADER ? try_again(c) : call_take_answer(c, answer, NULL);
     (void)snprintf(h->why, sizeof h->why, "%.80s: %.160s", h->address,
-                   answer_cause(answer) == CAUSE_SUCCESSOR ? answer->message
-                                                           : "it has no contact with a majority");
+                   (answer_cause(answer) & (CAUSE_SUCCESSOR | CAUSE_UNSAID)) != 0
+                       ? answer->message
+                       : "it has no contact with a majority");
     if (!h->repeated) {
         h->refuser = h->asked;
         h->asked = 0;

@@ -1,10 +1,4 @@
-/* leads.c - the holder of a node's lock leads if it got the lock in an election.
- *
- * An election sets the content in the entry that grants the lock, so both then have the same
- * generation. That does not decide every case. A leader may write the node again, and so may the
- * holder of a plain lock. A leader that resigns empties the node in an entry that may also grant
- * the lock to the next waiter, which need not be a candidate. In these cases the holder's handle
- * decides. */
+/* leads.c - see leads.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,10 +7,9 @@
 
 enum leads leads(const coord_stat *stat)
 {
-    if (!stat->lock_exclusive || stat->content_generation < stat->lock_generation)
-        return LEADS_NOBODY;
-    bool by_grant = stat->content_generation == stat->lock_generation && stat->content_bytes > 0;
-    return by_grant ? LEADS : LEADS_PERHAPS;
+    if (stat->elected == COORD_ELECTED_UNKNOWN)
+        return LEADS_PERHAPS;
+    return stat->elected == COORD_ELECTED_YES ? LEADS : LEADS_NOBODY;
 }
 
 enum leads leads_by_holder(const coord_stat *stat, const char *path,
@@ -28,7 +21,7 @@ enum leads leads_by_holder(const coord_stat *stat, const char *path,
     const coord_claim *holder = &locks->locks[0].holders[0];
     if (holder->generation != stat->lock_generation)
         return LEADS_PERHAPS;
-    return (holder->handle & HANDLE_ELECTS_NOBODY) == 0 ? LEADS : LEADS_NOBODY;
+    return holder->candidate ? LEADS : LEADS_NOBODY;
 }
 
 static coord_error conclude(struct call *c, enum leads verdict)

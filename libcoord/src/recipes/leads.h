@@ -4,9 +4,9 @@
 
 #include "libcoord/src/ops/ops.h"
 
-enum leads { LEADS_NOBODY, LEADS, LEADS_PERHAPS /* the holder's handle decides */ };
+enum leads { LEADS_NOBODY, LEADS, LEADS_PERHAPS /* the listing of the lock decides */ };
 enum leads leads(const coord_stat *stat);
-/* Decides by the holder's handle. `locks` is from op_first_lock. Returns LEADS_PERHAPS if the grant
+/* Decides by the holder's claim. `locks` is from op_first_lock. Returns LEADS_PERHAPS if the grant
  * in `stat` has ended. */
 enum leads leads_by_holder(const coord_stat *stat, const char *path,
                            const coord_lock_listing *locks);

@@ -80,6 +80,9 @@ bool standby_is_ready(const struct remote *r);
 /* Returns another member that is ready to forward a session to this one, or NULL. */
 struct remote *standby_choose(const struct remote *member);
 
+/* reader.c */
+void reader_close(struct client_search *s);
+
 /* lookout.c */
 void lookouts_join(struct client_search *s, struct remote *awaited);
 void lookouts_leave(struct client_search *s);

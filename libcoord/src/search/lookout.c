@@ -76,9 +76,14 @@ static bool is_candidate(const struct client_search *s, const struct lookout *l,
 }
 
 /* Returns a random candidate, so that the standbys spread evenly, or NULL if there is none. One
- * that has just failed is chosen only if all have. */
+ * that has just failed is chosen only if all have. The server of the stale reads gets the first
+ * try, because it needs no further connection. */
 static struct remote *choose_follower(struct client_search *s, const struct lookout *l)
 {
+    struct remote *home = s->reader.home.server;
+    if (home != NULL && s->reader.home.doubt_ns == 0 && l->failures_count == 0 &&
+        is_candidate(s, l, home) && standby_is_ready(home))
+        return home;
     struct remote *chosen[2] = {NULL, NULL};
     uint32_t counts[2] = {0, 0};
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {

@@ -68,6 +68,7 @@ int64_t search_wake_at(const struct client_search *s)
 void search_close(struct client_search *s)
 {
     s->is_closed = true;
+    reader_close(s);
     search_tick(s);
     s->lookouts_due_ns = NEVER_NS;
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
@@ -78,6 +79,7 @@ void search_check(const struct client_search *s)
 {
     for (const struct remote *r = NULL; (r = search_next(s, r)) != NULL;) {
         uint32_t errands_count = r->probe_until_ns != 0;
+        errands_count += s->reader.home.server == r || s->reader.trial.server == r;
         for (uint32_t i = 0; i < SEARCH_LOOKOUTS_MAX; i++)
             errands_count += s->lookouts[i].follower == r;
         CHECK(r->errands_count == errands_count && r->errands_count <= r->users_count);

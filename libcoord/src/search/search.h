@@ -51,7 +51,7 @@ struct dialled {
 };
 
 /* The streams that the search opens for itself. A server has at most one of each. */
-enum errand { ERRAND_LOOKOUT, ERRAND_PROBE, ERRANDS_COUNT };
+enum errand { ERRAND_LOOKOUT, ERRAND_PROBE, ERRAND_READS, ERRANDS_COUNT };
 
 /* What the client knows of one address. */
 struct remote {
@@ -98,6 +98,36 @@ struct remote {
     uint32_t probes_count;
     int64_t probe_until_ns;    /* the probe's deadline; 0: no probe is in progress */
     uint32_t probe_connection; /* the number of the probe's connection */
+
+    struct reading {         /* reader.c */
+        int64_t trip_ns;     /* its round trip, or 0 */
+        int64_t timed_ns;    /* when that was measured */
+        int64_t next_ns;     /* it gets no stream of stale reads before this time */
+        uint32_t left_count; /* such streams that have ended since it was last a good home */
+        bool is_old;         /* it lacks that stream */
+    } reading;
+};
+
+/* A stream of stale reads (reader.h). */
+struct read_link {
+    struct remote *server; /* borrowed; NULL: there is no stream, and the rest is 0 */
+    uint32_t connection;   /* the number of the stream's connection */
+    uint32_t owed_count;   /* unanswered reads */
+    uint32_t echoes_count; /* the round trips that were timed */
+    int64_t trip_ns;       /* the shortest of them */
+    int64_t echo_ns;       /* when the unanswered echo was asked for, or 0 */
+    int64_t quiet_ns;      /* when the server was last heard, or began to owe something */
+    int64_t nudged_ns;     /* when its silence last caused a nudge */
+    int64_t doubt_ns;      /* 0 if it is in touch; else when it is asked about that again */
+    bool is_partial;       /* a reply has arrived only in part */
+    bool is_adrift;        /* it was still out of touch then */
+};
+
+struct stale_reader {
+    struct read_link home, trial;
+    bool is_used;      /* a read has come since a review last found no server to try */
+    int64_t review_ns; /* no review begins before this time */
+    int64_t nearer_ns; /* nor before this one, if the home serves well */
 };
 
 /* A stream on which a follower names the next leader. */
@@ -124,13 +154,14 @@ struct search_order {
         SEARCH_BEGIN_ERRAND, /* .errand, on the first connection; a lookout also has .after_term and
                                 .is_standby */
         SEARCH_END_ERRAND,   /* .errand */
+        SEARCH_NUDGE,        /* send a request without reads on ERRAND_READS, with .wants_echo */
         SEARCH_WAKE,         /* every session and call gets a tick soon; no .remote */
     } kind;
     struct remote *remote;
     uint32_t slot;
     enum errand errand;
     uint64_t after_term;
-    bool is_standby;
+    bool is_standby, wants_echo;
 };
 
 /* The remotes are borrowed, and any pointer to one may be NULL. */
@@ -167,6 +198,8 @@ struct client_search {
     int64_t looking_until_ns; /* lookouts stay until then, although no route asks for them */
     int64_t lookouts_due_ns;  /* NEVER_NS: they need no tick */
     struct lookout lookouts[SEARCH_LOOKOUTS_MAX];
+
+    struct stale_reader reader; /* reader.c */
 
     /* The orders of the current step, a bounded number for each remote. The caller resets the
      * count. */

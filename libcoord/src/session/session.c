@@ -251,6 +251,7 @@ void client_session_step(struct client_session *s, const struct client_event *ev
         client_gone(s);
     if (event->kind == CLIENT_EVENT_KEEPALIVE && !client_over(s))
         client_link_keepalive(s, event);
+    s->progress_ns = ns_max(s->progress_ns, event->transfer_ns);
     belief_tick(s);
     s->had_lapsed = false;
     client_calls_tick(s);

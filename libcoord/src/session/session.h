@@ -28,9 +28,9 @@
  *   What an overloaded cell refuses is sent again until the deadline, then it is
  *   THROTTLED: session_window.c.
  *
- * By force. A lock that is taken away is not held from the moment REVOKED comes,
- * and is released in the background, also in jeopardy: until then the servers do
- * not renew the lease. A session that is killed is EXPIRED at once; the servers are
+ * By force. A lock that is taken away is not held from the moment REVOKED comes. The servers do
+ * not renew the lease until the caller releases or acknowledges it, so both go out in jeopardy
+ * too. A session that is killed is EXPIRED at once; the servers are
  * told with an EndSession that goes out behind it, if the link stands.
  *
  * May include: libcoord/base, proto. */
@@ -128,8 +128,8 @@ enum client_event_kind {
     CLIENT_EVENT_SUBMIT_READ,  /* .token, .read, .deadline_ns */
     CLIENT_EVENT_WATCH,        /* .token, .watch (id chosen by the caller), .deadline_ns */
     CLIENT_EVENT_UNWATCH,      /* .watch_id */
-    CLIENT_EVENT_LET_GO,       /* likewise, .write a Release: of a lock that was taken by force.
-                                  It is sent in jeopardy too */
+    CLIENT_EVENT_LET_GO,       /* likewise, .write a Release or AcknowledgeRevoked: of a lock that
+                                  was taken by force. It is sent in jeopardy too */
     CLIENT_EVENT_RETRACT,      /* .grant: of a campaign that failed; its value is cleared */
     CLIENT_EVENT_GIVE_UP,      /* .token: the caller waits no longer: as if the deadline passed,
                                   but CANCELLED where that would be TIMEOUT */
@@ -145,6 +145,9 @@ struct client_event {
                             0: the latest (for a caller that filters by itself) */
     uint64_t token;      /* the caller's name for the call, never 0, unique while unanswered */
     int64_t deadline_ns; /* NEVER_NS: none */
+    /* Of a read or write, if not 0: it does not time out until so long after a large message has
+     * advanced. */
+    int64_t patience_ns;
     /* Of a write whose caller goes on at once: what it submits later must not take effect
      * before. So it is not sent again when the cell refuses it for overload. */
     bool in_order;
@@ -163,6 +166,7 @@ struct client_event {
     enum err status;
     uint64_t stamp;
     uint64_t sessions_count; /* of the cell, from a KeepAliveReply; 0 if the leader does not say */
+    uint32_t quorum_trip_ms; /* with it */
     const char *address;
     /* No other session uses the connection: then KeepAlives go on the session's own stream,
      * as long as they are answered there, and the server is spared a second one. */
@@ -272,7 +276,8 @@ uint64_t client_session_id(const struct client_session *s); /* 0 while OPENING *
 bool client_session_is_parting(const struct client_session *s);
 /* True if it was killed while it held locks, and so is left to its lease. */
 bool client_session_withholds_end(const struct client_session *s);
-uint64_t client_session_term(const struct client_session *s); /* of its leader; 0: unknown */
+uint64_t client_session_term(const struct client_session *s);     /* of its leader; 0: unknown */
+uint64_t client_session_revision(const struct client_session *s); /* the highest seen */
 const uint8_t *client_session_secret(const struct client_session *s);
 uint32_t client_session_ttl_ms(const struct client_session *s); /* as granted */
 

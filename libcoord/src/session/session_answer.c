@@ -19,6 +19,7 @@ static void retry_later(struct client_session *s, struct client_call *c, enum er
 {
     if (status == ERR_MAYBE_APPLIED)
         c->resent = false;
+    c->patience_ns = 0; /* as in wait_again */
     c->bounced = status != ERR_NO_SPACE;
     c->lacks_space = status == ERR_NO_SPACE;
     c->retry_at_ns = s->now_ns + ms_to_ns(CLIENT_SESSION_THROTTLED_MS) * (1 << c->retries);
@@ -69,6 +70,7 @@ void client_reads_view_changed(struct client_session *s)
 static void wait_again(struct client_session *s, struct client_call *c)
 {
     c->refused = true;
+    c->patience_ns = 0; /* to send it again and again is no progress */
     if (client_call_is_read(c))
         read_again(s, c);
     else
@@ -169,6 +171,8 @@ void client_call_answered(struct client_session *s, const Coord__V1__Answered *a
         c->bounced = false;
         client_call_abandon_acquire(s, c, ERR_THROTTLED);
     } else {
+        if (c->acknowledges) /* the last KeepAlive may have been refused */
+            client_link_renew(s);
         c->answered = true;
         c->status = status;
         s->sent_count -= !client_call_is_read(c); /* even if it is told only later */

@@ -125,6 +125,7 @@ static enum client_call_kind kind_of(const Coord__V1__Write *write)
     case COORD__V1__WRITE__OP_ACQUIRE:
         return CLIENT_CALL_ACQUIRE;
     case COORD__V1__WRITE__OP_RELEASE:
+    case COORD__V1__WRITE__OP_ACKNOWLEDGE_REVOKED: /* idempotent, and retried in the same way */
         return CLIENT_CALL_RELEASE;
     case COORD__V1__WRITE__OP_CANCEL:
         return CLIENT_CALL_CANCEL;
@@ -158,7 +159,7 @@ void client_call_write(struct client_session *s, const struct client_event *even
         refused = ERR_OK; /* as many as there are locks, and they must come through */
     if (kind == CLIENT_CALL_END)
         refused = ERR_INVALID; /* that is CLIENT_EVENT_CLOSE */
-    if (refused == ERR_OK && lets_go && client_is_released(s, event->write->release->handle))
+    if (refused == ERR_OK && lets_go && client_is_let_go(s, event->write))
         refused = ERR_NOT_HELD; /* told again after an Attach, until it was applied */
     if (refused == ERR_OK && !kept && s->writes_count >= CLIENT_SESSION_OUTSTANDING_MAX)
         refused = ERR_THROTTLED;
@@ -178,10 +179,12 @@ void client_call_write(struct client_session *s, const struct client_event *even
                 event->write->acquire->on_grant_case != COORD__V1__ACQUIRE__ON_GRANT__NOT_SET;
     c->token = event->token;
     c->deadline_ns = event->deadline_ns;
-    c->revoked = lets_go ? event->write->release->handle : 0;
+    c->patience_ns = event->patience_ns;
+    c->revoked = lets_go ? client_let_go_handle(event->write) : 0;
+    c->acknowledges = event->write->op_case == COORD__V1__WRITE__OP_ACKNOWLEDGE_REVOKED;
     c->in_order = event->in_order;
     c->holds_another = event->holds_another;
-    if (lets_go)
+    if (lets_go && !c->acknowledges)
         expedite_ordered(s);
     bool urgent = kind == CLIENT_CALL_CANCEL || lets_go ||
                   (kind == CLIENT_CALL_RELEASE && client_hold_spares(s));
@@ -211,6 +214,7 @@ void client_call_read(struct client_session *s, const struct client_event *event
     c->lists_locks = event->read->op_case == COORD__V1__READ__OP_LOCKS;
     c->token = event->token;
     c->deadline_ns = event->deadline_ns;
+    c->patience_ns = event->patience_ns;
     client_cache_want(s, c, event->read);
     client_call_submit(s, c, &s->read_queue);
 }

@@ -1,23 +1,33 @@
 /* session_force.c - what an operator takes away: a lock, or the whole session.
  *
- * The servers hold the lease back until the session has let go. The application may be in the
- * middle of a step that was called safe, so only the caller releases a revoked lock. A killed
- * session agrees to its end only if the caller holds no lock; otherwise its lease runs out. */
+ * The servers hold the lease back until the session has released or acknowledged the lock. The
+ * application may be in the middle of a step that was called safe, so only the caller releases a
+ * revoked lock. A killed session agrees to its end only if the caller holds no lock; otherwise its
+ * lease runs out. */
 #include "libcoord/base/check.h"
 #include "libcoord/src/session/session_internal.h"
 
-static bool is_released_in(const struct list *calls, uint64_t handle)
+uint64_t client_let_go_handle(const Coord__V1__Write *write)
 {
-    for (const struct list *at = calls->next; at != calls; at = at->next)
-        if (container_of(at, const struct client_call, link)->revoked == handle)
+    return write->op_case == COORD__V1__WRITE__OP_RELEASE ? write->release->handle
+                                                          : write->acknowledge_revoked->handle;
+}
+
+static bool is_let_go_in(const struct list *calls, const Coord__V1__Write *write)
+{
+    bool releases = write->op_case == COORD__V1__WRITE__OP_RELEASE;
+    for (const struct list *at = calls->next; at != calls; at = at->next) {
+        const struct client_call *c = container_of(at, const struct client_call, link);
+        if (c->revoked == client_let_go_handle(write) && !(releases && c->acknowledges))
             return true;
+    }
     return false;
 }
 
 /* It is told again after each Attach, until the Release was applied. */
-bool client_is_released(const struct client_session *s, uint64_t handle)
+bool client_is_let_go(const struct client_session *s, const Coord__V1__Write *write)
 {
-    return is_released_in(&s->urgent, handle) || is_released_in(&s->sent, handle);
+    return is_let_go_in(&s->urgent, write) || is_let_go_in(&s->sent, write);
 }
 
 void client_revoked(struct client_session *s, const Coord__V1__Event *event)

@@ -146,6 +146,18 @@ static enum err too_late(const struct client_session *s, const struct client_cal
     return c->refused || held ? ERR_THROTTLED : ERR_TIMEOUT;
 }
 
+/* A message whose links keep breaking begins anew each time. That is no progress. */
+static void put_off_deadline(const struct client_session *s, struct client_call *c)
+{
+    enum { LINKS_MAX = 16 }; /* the search for a new leader may take several */
+    if (c->patience_ns == 0 || s->progress_ns == 0)
+        return;
+    if (c->first_link == 0)
+        c->first_link = s->link_number;
+    if (s->link_number - c->first_link < LINKS_MAX)
+        c->deadline_ns = ns_max(c->deadline_ns, s->progress_ns + c->patience_ns);
+}
+
 static void deadlines_in(struct client_session *s, struct list *calls)
 {
     for (struct list *at = calls->next, *next; at != calls; at = next) {
@@ -153,6 +165,8 @@ static void deadlines_in(struct client_session *s, struct list *calls)
         struct client_call *c = container_of(at, struct client_call, link);
         if (c->token == 0)
             continue;
+        if (c->deadline_ns <= s->now_ns)
+            put_off_deadline(s, c);
         if (c->deadline_ns <= s->now_ns)
             client_call_abandon(s, c, too_late(s, c));
         else

@@ -32,7 +32,7 @@ int64_t client_leader_watch_wake(const struct client_session *s)
     if (s->expects_since_ns == 0 || s->looks_out || s->link == CLIENT_LINK_NONE)
         return NEVER_NS;
     return ns_max(s->expects_since_ns, s->heard_ns) +
-           ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + s->round_trip_ms);
+           ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + client_link_trip_ms(s));
 }
 
 void client_leader_watch_tick(struct client_session *s, const struct client_event *event)

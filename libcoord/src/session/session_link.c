@@ -18,9 +18,24 @@ static void connect_to_current(struct client_session *s)
     e->link = s->link_number;
 }
 
+void client_link_pace(struct client_session *s, uint64_t sessions_count, uint32_t quorum_trip_ms)
+{
+    enum { QUORUM_TRIP_MS_MAX = 1000 }; /* servers close a slower link */
+    if (sessions_count == 0)
+        return;
+    s->cell_sessions_count = sessions_count;
+    s->quorum_trip_ms = (uint32_t)ns_min(quorum_trip_ms, QUORUM_TRIP_MS_MAX);
+}
+
 uint32_t client_link_timeout_ms(const struct client_session *s, uint32_t most_ms, uint32_t part)
 {
-    return (s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms) + s->round_trip_ms;
+    return (s->ttl_ms / part < most_ms ? s->ttl_ms / part : most_ms) + client_link_trip_ms(s);
+}
+
+void client_link_renew(struct client_session *s)
+{
+    if (s->beat_since_ns == 0)
+        s->beat_at_ns = s->now_ns;
 }
 
 /* Forgets the stream, so that whatever still comes from it has no effect. */
@@ -190,8 +205,7 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
     bool held = event->status == ERR_NOT_HELD;
     if (event->status != ERR_OK && !held)
         return; /* as if there had been no answer */
-    if (event->sessions_count != 0)
-        s->cell_sessions_count = event->sessions_count;
+    client_link_pace(s, event->sessions_count, event->quorum_trip_ms);
     int64_t stamp = (int64_t)event->stamp;
     if (s->beat_since_ns != 0 && stamp >= s->beat_since_ns) {
         s->beat_since_ns = 0;
@@ -204,7 +218,7 @@ void client_link_keepalive(struct client_session *s, const struct client_event *
         s->heard_ns = s->now_ns;
         /* A slow answer shows that the leader has not worked off its queue yet. */
         s->expects_queue &=
-            s->now_ns - stamp > ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS + s->round_trip_ms);
+            s->now_ns - stamp > ms_to_ns(CLIENT_SESSION_BEAT_RETRY_MS + client_link_trip_ms(s));
     }
     if (!held)
         client_believe(s, stamp);
@@ -285,7 +299,7 @@ static void ask_for_echo(struct client_session *s)
  * of this link. On the session's own stream, the server ignores them or they wait behind calls. */
 static void beat(struct client_session *s)
 {
-    int64_t retry_ms = CLIENT_SESSION_BEAT_RETRY_MS;
+    int64_t retry_ms = CLIENT_SESSION_BEAT_RETRY_MS + s->quorum_trip_ms;
     if (s->has_jury)
         retry_ms = ns_max(retry_ms, beat_timeout_ns(s) / NS_PER_MS / 2);
     if (s->beat_since_ns == 0) {

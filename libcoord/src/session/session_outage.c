@@ -9,5 +9,5 @@ bool client_session_had_outage(const struct client_session *s, int64_t since_ns,
     if (s->link != CLIENT_LINK_ATTACHED || s->link_since_ns > since_ns)
         return true;
     return s->beat_since_ns != 0 &&
-           now_ns - s->beat_since_ns > ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + s->round_trip_ms);
+           now_ns - s->beat_since_ns > ms_to_ns(CLIENT_SESSION_LOOKOUT_MS + client_link_trip_ms(s));
 }

@@ -95,6 +95,10 @@ void client_watch_add(struct client_session *s, const struct client_event *event
     w->children = event->watch->children;
     w->value = event->watch->value;
     w->folder = event->watch->folder;
+    if (event->watch->confirmation != NULL) {
+        w->confirmed_term = event->watch->confirmation->term;
+        w->confirmed_revision = event->watch->confirmation->revision;
+    }
     w->seen = event->watch->known_revision;
     w->from_past = w->seen != 0;
     w->owes_resync = w->from_past && w->seen <= s->old_view_revision;
@@ -157,6 +161,7 @@ void client_watches_tick(struct client_session *s)
 static void ask(struct client_session *s, struct client_watch *w)
 {
     Coord__V1__Watch m = COORD__V1__WATCH__INIT;
+    Coord__V1__Confirmation confirmation = COORD__V1__CONFIRMATION__INIT;
     m.id = w->id;
     m.path = w->path;
     m.content = w->content;
@@ -167,6 +172,9 @@ static void ask(struct client_session *s, struct client_watch *w)
     m.folder = w->folder;
     m.known_revision = w->seen;
     m.resumed = w->answered;
+    confirmation.term = w->confirmed_term;
+    confirmation.revision = w->confirmed_revision;
+    m.confirmation = w->confirmed_term != 0 && !w->answered ? &confirmation : NULL;
     w->floor = w->seen;
     w->asked = true;
     w->retry_at_ns = 0;

@@ -13,7 +13,7 @@ void orphans_describe_origin(char ret[ORPHANS_ORIGIN_BYTES])
     struct process_list list;
     process_list_init(&list);
     snprintf(ret, ORPHANS_ORIGIN_BYTES, "%d %d %" PRIu64, list.self.pid, list.self.session,
-             process_list_start_ticks(&list.self));
+             process_list_stat(&list.self, STAT_START_TICKS));
     process_list_release(&list);
 }
 
@@ -23,11 +23,11 @@ static bool finds_none(const struct process *holder, uint64_t start_ticks)
     const struct process *p;
     process_list_init(&list);
     /* The holder may have called setsid since, so its pid counts as a session too. */
-    process_list_add_either(&list, getsid, holder->session, holder->pid);
-    bool none = !list.has_gaps && process_list_start_ticks(&list.self) != 0;
+    process_list_add_matching(&list, getsid, holder->session, holder->pid);
+    bool none = !list.has_gaps && process_list_stat(&list.self, STAT_START_TICKS) != 0;
     for (size_t i = 0; none && (p = process_list_at(&list, i)) != NULL; i++)
         none = p->is_dead || p->listed_parent != list.self.listed_parent ||
-               process_list_start_ticks(p) < start_ticks;
+               process_list_stat(p, STAT_START_TICKS) < start_ticks;
     process_list_release(&list);
     return none;
 }

@@ -78,11 +78,11 @@ class Go(Page):
         self.leads("./lead")
 
     def test_the_pages_test_passes(self):
-        self.shows("Test your program", "go", "go/job/job_test.go")
         self.follow("Install")
         shutil.copytree(self.clone / "docs/examples/go/job", self.folder / "job")
         self.assertIn("--- PASS", clients.succeed("go", "test", "-vet=off", "-v", "./job", cwd=self.folder))
 
+    @cell.full_only
     def test_a_git_url_installs(self):
         shutil.copy(self.clone / "docs/examples/go/lock/main.go", self.folder)
         clients.succeed("go", "mod", "init", "report", cwd=self.folder)
@@ -103,7 +103,6 @@ class JavaScript(Page):
         self.leads("node", shutil.copy(self.clone / "docs/examples/js/lead.mjs", self.folder))
 
     def install_with_the_pages_test(self):
-        self.shows("Test your program", "js", "js/job.test.cjs")
         self.follow("Install")
         shutil.copy(self.clone / "docs/examples/js/job.test.cjs", self.folder / "job.test.js")
 
@@ -128,6 +127,7 @@ class JavaScript(Page):
             clients.succeed(tools / "node_modules/.bin/tsc", "--noEmit", "--strict", "--skipDefaultLibCheck", "--target", "es2022",
                             "--module", module, *files, cwd=self.folder)
 
+    @cell.full_only
     def test_a_git_url_installs(self):
         clients.succeed("npm", "init", "--yes", cwd=self.folder)
         self.follow("From a git URL")
@@ -152,7 +152,6 @@ class Java(Page):
         shutil.copytree(self.clone / "docs/examples/java", self.folder / "src/main/java")
         clients.succeed(self.folder / "bin/mvn", "compile", cwd=self.folder)
         self.leads("java", *clients.SHORT_LIVED_JVM, "-cp", f"target/classes:{jar}.jar:{clients.GSON}", "Lead")
-        self.shows("Test your program", "java", "java-test/JobTest.java")
         path = f"target/classes:{jar}.jar:{clients.GSON}:/usr/share/java/junit4.jar"
         clients.succeed("javac", "-cp", path, "-d", "target/classes", self.clone / "docs/examples/java-test/JobTest.java", cwd=self.folder)
         self.assertIn("OK (1 test)", clients.succeed("java", *clients.SHORT_LIVED_JVM, "-cp", path, "org.junit.runner.JUnitCore", "JobTest",

@@ -28,6 +28,7 @@ class Command:
     def test_it_passes(self):
         self.assertRegex(self.run_command(), self.PASSED)
 
+    @cell.full_only  # like the other mutants
     def test_it_finds_a_hidden_loss(self):
         mistake = next(m for m in scenarios.MISTAKES if (m["language"], m["scenario"]) == (self.NAME, HIDDEN_LOSS))
         file = self.library / mistake["file"]

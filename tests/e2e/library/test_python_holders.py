@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import multiprocessing.pool
+import tempfile
 import threading
 from unittest import mock
 
@@ -54,6 +55,47 @@ class Force(Scene):
         with self.silence():
             self.assertTrue(grant.lost.wait(WAIT_S))
             self.assertEqual(holder._connection.grants, set())  # the session may yet survive
+
+    def test_a_stuck_thread_loses_only_its_own_lock(self):
+        holder = self.connect(ttl=4)
+        session = holder.session_id
+        holder.register(self.path + "-instance", "x")
+        other, leadership = holder.lock(self.path + "-other").grant(), holder.elect(self.path + "-primary", "a").grant()
+        with self.assertRaises(coord.LockLost), holder.lock(self.path) as stuck:
+            self.revoke(self.path)
+            successor = self.c.lock(self.path).grant(2 * WAIT_S)  # without a release, and so after a lease
+            self.assertTrue(stuck.lost.is_set())
+        holder.set(self.path + "-other", "still mine", if_sequencer=other.sequencer)
+        self.assertEqual((other.lost.is_set(), leadership.lost.is_set(), holder.session_id), (False, False, session))
+        self.assertEqual(self.cell.ok("get", self.path + "-instance").strip(), "x")
+        self.c.set(self.path, "the late release has changed nothing", if_sequencer=successor.sequencer)
+
+    def test_the_fixture_revokes_a_lock_without_waiting_for_its_holder(self):
+        import coord.testing
+
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with mock.patch.dict("os.environ", COORD_BIN=cell.BIN), coord.testing.Server(folder) as server:
+            self.assertRaisesRegex(RuntimeError, "cannot revoke '/job'", server.revoke, "/job")
+            with coord.connect(server.endpoints, ttl=60) as holder:
+                with self.assertRaises(coord.LockLost), holder.lock("/job") as grant:
+                    server.revoke("/job")
+                    self.assertTrue(grant.lost.wait(WAIT_S))
+                    self.assertIn("revoking", server.ctl("locks", "/job"))
+
+
+class Tokens(Scene):
+    def test_the_token_of_several_paths_is_above_those_of_all_earlier_holders(self):
+        def token_of(holder, *paths):
+            with holder.lock(*paths) as grant:
+                return grant.token
+
+        first, second = self.path + "/a", self.path + "/b"
+        with self.c.lock(second):
+            earlier = self.pool.submit(token_of, self.connect(), second)
+            cell.until(lambda: len(self.c.lock(second).waiters()) == 1, WAIT_S, "one waiter")
+            later = self.pool.submit(token_of, self.connect(), first, second)
+            cell.until(lambda: len(self.c.lock(second).waiters()) == 2, WAIT_S, "two waiters")
+        self.assertGreater(later.result(WAIT_S), earlier.result(WAIT_S))
 
 
 class Close(Scene):
@@ -164,6 +206,8 @@ class Futures(Scene):
             lambda ended: collections.deque(map(self.pool.submit, parts(ended))),
             lambda ended: map(self.pool.submit, parts(ended)),
             lambda ended: self.pool.map(lambda part: part(), parts(ended)),
+            lambda ended: {"eu": list(map(self.pool.submit, parts(ended)))},
+            lambda ended: [({"eu": self.pool.map(lambda part: part(), parts(ended))},)],
         )
         for call, shape in itertools.product(self.calls(self.connect()), shapes):
             ended = []
@@ -186,7 +230,18 @@ class Futures(Scene):
         self.assertEqual(next(locked(map(str, itertools.count()))), "0")
         self.assertEqual([future.result() for future in locked(map(self.pool.submit, [int, str]))], [0, ""])
 
-    def test_the_rows_of_a_result_are_not_searched(self):
+    def test_the_search_ends_at_its_depth_and_in_cycles(self):
+        locked = self.c.lock(self.path)(lambda result: result)
+        nested = self.pool.submit(self.fail_now)
+        for _ in range(8):
+            nested = [nested]
+            self.assertRaisesRegex(OSError, "mail server", locked, nested)
+        locked([nested])
+        cycle = []
+        cycle += [cycle] * 1000
+        self.assertIs(locked(cycle), cycle)
+
+    def test_the_search_runs_no_method_of_a_subclass(self):
         class Row(list):
             __iter__ = self.fail
 

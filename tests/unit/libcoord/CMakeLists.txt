@@ -9,7 +9,9 @@ foreach(module
 endforeach()
 
 coord_test(test_standby LIBS coord_session)
+coord_test(test_reader LIBS coord_session)
 coord_test(test_hedges LIBS coord_session)
+coord_test(test_lifecycle LIBS coord_session)
 coord_test(test_once LIBS coord_session)
 coord_test(test_jury LIBS coord_session)
 coord_test(test_agreed_status LIBS coord_session)
@@ -30,7 +32,7 @@ target_compile_definitions(coord_test_cell PUBLIC
 target_link_libraries(coord_test_cell PUBLIC coord PRIVATE coord_flags coord_runner)
 foreach(module adopt arguments arguments_more async cached campaign cell cells conn defaults detail election engine failover
         backup force fork letting_go memory open search show stale step_down suspend txn watch watch_slow
-        closing command denied every_form forms keeper loan ordering pauses process recipes registry tasks)
+        closing command denied every_form forms keeper loan ordering past pauses process read_stream recipes registry tasks)
     coord_test(test_${module} LIBS coord_test_cell)
     add_dependencies(libcoord-test_${module} coordd)
 endforeach()

@@ -275,6 +275,7 @@ void bench_reply(struct bench *b, Coord__V1__Item **items, size_t count)
     m.n_items = count;
     m.term = b->term;
     m.sessions_count = b->sessions_count;
+    m.quorum_trip_ms = b->quorum_trip_ms;
     size_t length = coord__v1__session_reply__get_packed_size(&m);
     uint8_t *data = check_malloc(length);
     coord__v1__session_reply__pack(&m, data);
@@ -340,7 +341,8 @@ void bench_beat(struct bench *b, enum err status)
     step(b, (struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                   .status = status,
                                   .stamp = b->stamp,
-                                  .sessions_count = b->sessions_count});
+                                  .sessions_count = b->sessions_count,
+                                  .quorum_trip_ms = b->quorum_trip_ms});
 }
 
 void bench_redirect(struct bench *b, const char *address)
@@ -488,6 +490,16 @@ uint64_t bench_let_go(struct bench *b, uint64_t handle, int64_t deadline_ms)
     write.release = &release;
     return submit(b, (struct client_event){.kind = CLIENT_EVENT_LET_GO, .write = &write},
                   deadline_ms);
+}
+
+void bench_acknowledge(struct bench *b, uint64_t handle)
+{
+    Coord__V1__AcknowledgeRevoked m = COORD__V1__ACKNOWLEDGE_REVOKED__INIT;
+    m.handle = handle;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    write.op_case = COORD__V1__WRITE__OP_ACKNOWLEDGE_REVOKED;
+    write.acknowledge_revoked = &m;
+    (void)submit(b, (struct client_event){.kind = CLIENT_EVENT_LET_GO, .write = &write}, -1);
 }
 
 static uint64_t get(struct bench *b, const char *path, bool cache, int64_t deadline_ms)

@@ -73,6 +73,7 @@ struct bench {
     uint64_t last_seq;     /* that the server tells to an Attach */
     uint64_t view, term;
     uint64_t sessions_count; /* of the cell, in each reply */
+    uint32_t quorum_trip_ms; /* likewise */
     bool has_lists;
     uint32_t ttl_ms; /* that it grants */
 };
@@ -118,6 +119,7 @@ uint64_t bench_acquire(struct bench *b, int64_t deadline_ms);
 uint64_t bench_campaign(struct bench *b, int64_t deadline_ms); /* the same, with a value */
 uint64_t bench_release_lock(struct bench *b, int64_t deadline_ms);
 uint64_t bench_let_go(struct bench *b, uint64_t handle, int64_t deadline_ms);
+void bench_acknowledge(struct bench *b, uint64_t handle);
 uint64_t bench_get(struct bench *b, int64_t deadline_ms);
 uint64_t bench_list_locks(struct bench *b);
 uint64_t bench_get_cached(struct bench *b, const char *path); /* an answer that may be kept */

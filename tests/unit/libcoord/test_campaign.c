@@ -150,6 +150,50 @@ static void test_campaign__a_leader_may_have_no_value_or_write_another(void)
     close_all(client, s);
 }
 
+static uint8_t elected(coord_session *s, const char *path)
+{
+    coord_stat stat;
+    CU_ASSERT_EQUAL_FATAL(coord_stat_get(s, path, DEADLINE_MS, &stat), COORD_OK);
+    return stat.elected;
+}
+
+/* A leader and the holder of a plain lock both write their nodes. */
+static void expect_writers(struct cell *c, uint8_t of_leader, uint8_t of_holder)
+{
+    coord_client *client = open_client(c);
+    coord_session *s = open_session(client);
+    coord_node *node = open_node(s, "/writes");
+    coord_election *e = NULL;
+    coord_lock *lock = NULL;
+    CU_ASSERT_EQUAL_FATAL(coord_campaign(s, "/leads", "a", 1, DEADLINE_MS, &e), COORD_OK);
+    CU_ASSERT_EQUAL_FATAL(coord_lock_acquire(node, DEADLINE_MS, &lock), COORD_OK);
+    CU_ASSERT_EQUAL(elected(s, "/leads"), COORD_ELECTED_YES);
+    CU_ASSERT_EQUAL(coord_set(s, "/leads", "b", 1, NULL, DEADLINE_MS, NULL), COORD_OK);
+    CU_ASSERT_EQUAL(coord_set(s, "/writes", "b", 1, NULL, DEADLINE_MS, NULL), COORD_OK);
+    CU_ASSERT_EQUAL(elected(s, "/leads"), of_leader);
+    CU_ASSERT_EQUAL(elected(s, "/writes"), of_holder);
+    expect_leader(s, "/leads", "b");
+    expect_leader(s, "/writes", NULL);
+    CU_ASSERT_EQUAL(coord_resign(e, DEADLINE_MS), COORD_OK);
+    CU_ASSERT_EQUAL(elected(s, "/leads"), COORD_ELECTED_NO);
+    CU_ASSERT_EQUAL(coord_unlock(lock, DEADLINE_MS), COORD_OK);
+    coord_node_close(node);
+    close_all(client, s);
+}
+
+static void test_campaign__a_stat_says_who_was_elected(void)
+{
+    struct cell latest;
+    CU_ASSERT_FATAL(cell_start(&latest));
+    expect_writers(&latest, COORD_ELECTED_YES, COORD_ELECTED_NO);
+    cell_stop(&latest);
+}
+
+static void test_campaign__below_level_8_the_leader_is_still_told_from_a_writer(void)
+{
+    expect_writers(&cell, COORD_ELECTED_UNKNOWN, COORD_ELECTED_UNKNOWN);
+}
+
 /* What happens right after the next Create is sent, before its answer can be taken in. */
 static enum { NOTHING, CANCEL, TIME_OUT } after_create;
 
@@ -297,6 +341,8 @@ int main(int argc, char **argv)
         TEST(test_campaign__who_only_locks_and_writes_does_not_lead),
         TEST(test_campaign__who_gets_the_lock_of_one_who_resigned_does_not_lead_by_that),
         TEST(test_campaign__a_leader_may_have_no_value_or_write_another),
+        TEST(test_campaign__a_stat_says_who_was_elected),
+        TEST(test_campaign__below_level_8_the_leader_is_still_told_from_a_writer),
         TEST(test_campaign__interrupted_while_creating_its_node_it_fails_like_an_acquire),
         TEST(test_campaign__revoked_before_it_returns_it_clears_only_its_own_value),
         TEST(test_campaign__a_brief_plain_lock_is_not_observed_as_a_leader),

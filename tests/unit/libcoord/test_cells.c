@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "libcoord/src/api/cause.h"
 #include "tests/support/ports.h"
 #include "tests/support/runner.h"
 #include "tests/unit/libcoord/clients.h"
@@ -155,6 +156,7 @@ static void test_cells__an_address_that_changed_hands_is_refused_by_name(void)
     o.deadline_ms = SHORT_MS;
     CU_ASSERT_EQUAL(coord_session_open(client, &o, &none), COORD_ERR_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(coord_error_detail(), "wrong cell"));
+    CU_ASSERT_EQUAL(detail_cause(), CAUSE_OTHER_CELL);
     CU_ASSERT_NOT_EQUAL(coord_set(s, "/name", "x", 1, NULL, SHORT_MS, NULL), COORD_OK);
     CU_ASSERT_NOT_EQUAL(coord_session_state_now(s), COORD_SESSION_EXPIRED);
     coord_stat stat;

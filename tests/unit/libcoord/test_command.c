@@ -71,6 +71,23 @@ static void test_command__each_of_several_reports_its_own_end(void)
     release();
 }
 
+static void test_command__background_work_is_awaited_and_named(void)
+{
+    coord_command_end end;
+    const char *name = NULL;
+    acquire();
+    coord_command *command = start("env --default-signal tail -f /dev/null &");
+    for (int waited_ms = 0; waited_ms < MS && coord_command_awaited(command, NULL) == 0;
+         waited_ms += 10)
+        CU_ASSERT_EQUAL_FATAL(coord_command_wait(command, 10, &end), COORD_ERR_TIMEOUT);
+    int pid = coord_command_awaited(command, &name);
+    CU_ASSERT_FATAL(pid > 0 && name != NULL);
+    CU_ASSERT_EQUAL(kill(pid, SIGPIPE), 0); /* any other signal fails the job */
+    expect_end(command, COORD_COMMAND_EXITED, 0);
+    CU_ASSERT(!f.result.end.left_work);
+    release();
+}
+
 /* The signal is ordered before the init of the namespace has forked the command. */
 static void test_command__a_contained_one_gets_a_signal_sent_at_its_start(void)
 {
@@ -145,6 +162,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_command__each_of_several_reports_its_own_end),
+        TEST(test_command__background_work_is_awaited_and_named),
         TEST(test_command__a_contained_one_gets_a_signal_sent_at_its_start),
         TEST(test_command__the_exit_code_survives_an_ignored_sigchld),
         TEST(test_command__a_revocation_a_release_or_a_close_ends_it),

@@ -167,63 +167,72 @@ static const coord_watch_options present = {sizeof present,
 static const coord_acl_entry all = {"anyone", COORD_RIGHT_ADMIN};
 static const coord_quota_limit no_nodes = {.kind = COORD_QUOTA_NODES};
 static const coord_member_change hold = {.size = sizeof hold, .kind = COORD_LEVEL_HOLD};
+static const coord_past_options partial = {sizeof partial, true, COORD_WHOLE_VALUES};
+static coord_moment recently; /* a revision of the last set_up */
 
 /* The name, what it needs, whether it may end as MAYBE_APPLIED, what is true after its answer, and
  * its arguments. */
-#define FORMS(X)                                                                                \
-    X(session_open, CLIENT, false, coord_session_id(r->session) != 0, client, within(ms))       \
-    X(get_stale, CLIENT, false, r->stat.size != 0, client, "/", ms)                             \
-    X(list_stale, CLIENT, false, r->listing != NULL, client, "/", NULL, 0, ms)                  \
-    X(status_get, CLIENT, false, t->future.count == CELL_MEMBERS, client, ms)                   \
-    X(members_get, CLIENT, false, r->members != NULL, client, ms)                               \
-    X(members_change, CLIENT, true, r->members != NULL, client, &hold, ms)                      \
-    X(backup, CLIENT, false, t->notified, client, false, on_piece, t, ms)                       \
-    X(get, ELECTION, false, r->length == 1, s, t->path, ms)                                     \
-    X(get_with, ELECTION, false, r->length == 1, s, t->path, &cached, ms)                       \
-    X(stat_get, ELECTION, false, r->stat.lock_exclusive, s, t->path, ms)                        \
-    X(stat_get_with, ELECTION, false, r->stat.lock_exclusive, s, t->path, &quorum, ms)          \
-    X(list, NODE, false, t->future.count == 1, s, "/", NULL, 1, ms)                             \
-    X(list_with, NOTHING, false, r->listing != NULL, s, "/", NULL, 1, &stale, ms)               \
-    X(children_get, NODE, false, t->future.count > 0, s, "/", ms)                               \
-    X(set, NOTHING, true, r->stat.owner_session != 0, s, t->path, "v", 1, &ephemeral, ms)       \
-    X(create, NOTHING, true, r->stat.content_bytes == 1, s, t->path, "v", 1, NULL, ms)          \
-    X(create_sequential, NOTHING, true, !is_gone(t->future.text), s, t->path, "", 0, NULL, ms)  \
-    X(delete, NODE, true, is_gone(t->path), s, t->path, NULL, ms)                               \
-    X(txn_commit, NODE, true, is_gone(t->path), t->txn, ms)                                     \
-    X(open, NODE, false, strcmp(coord_node_path(r->node), t->path) == 0, s, t->path, 0, ms)     \
-    X(node_get, NODE, false, r->content != NULL, t->node, ms)                                   \
-    X(node_set, NODE, true, r->stat.content_bytes == 1, t->node, "v", 1, NULL, ms)              \
-    X(node_delete, NODE, true, is_gone(t->path), t->node, ms)                                   \
-    X(lock_acquire, NODE, false, !is_revoked(r->lock), t->node, ms)                             \
-    X(lock_acquire_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                 \
-    X(trylock, NODE, false, !is_revoked(r->lock), t->node, ms)                                  \
-    X(trylock_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                      \
-    X(lock_acquire_all, NOTHING, false, !is_revoked(r->lock), s, &(const char *){t->path}, 1,   \
-      NULL, ms)                                                                                 \
-    X(lock_path, NOTHING, false, is_shared(r->lock), s, t->path, &shared, ms)                   \
-    X(semaphore_acquire, NOTHING, false, !is_revoked(r->lock), s, t->path, 2, NULL, ms)         \
-    X(lock_keep, LOCK, true, is_kept(t), take_own(t), COORD_KEEP_MS_MAX, "why", ms)             \
-    X(kept_renew, KEPT, true, is_kept(t), s, t->kept, 0, NULL, ms)                              \
-    X(kept_release, KEPT, true, !is_kept(t), s, t->kept, ms)                                    \
-    X(check_sequencer, ELECTION, false, r->revision > 0, s, coord_lock_sequencer(t->lock), ms)  \
-    X(campaign, NOTHING, false, r->election != NULL, s, t->path, "v", 1, ms)                    \
-    X(campaign_with, NODE, false, r->election != NULL, s, t->path, "v", 1, &delayed, ms)        \
-    X(leader, ELECTION, false, r->length == 1 && r->sequencer != NULL, s, t->path, ms)          \
-    X(observe, ELECTION, false, comes(&t->notified), s, t->path, on_leader, ms)                 \
-    X(watch_open, NODE, false, comes(&t->notified), s, t->path, present.what, on_event, ms)     \
-    X(watch_open_with, NODE, false, comes(&t->notified), s, t->path, &present, on_event, ms)    \
-    X(locks, ELECTION, false, t->future.count == 1, s, t->path, NULL, 0, ms)                    \
-    X(history, NOTHING, false, r->history != NULL, s, t->path, true, NULL, ms)                  \
-    X(acl_set, NOTHING, true, removes_list(t->path), s, t->path, &all, 1, 0, ms)                \
-    X(acl_get, NOTHING, false, r->acls != NULL, s, t->path, NULL, ms)                           \
-    X(acls, NOTHING, false, r->acls != NULL, s, t->path, ms)                                    \
-    X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)           \
-    X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                          \
-    X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                              \
-    X(session_exists, NOTHING, false, r->error == COORD_OK, s, coord_session_id(s), ms)         \
-    X(unlock_force, ELECTION, true, is_revoked(t->lock), s, t->path, ms)                        \
-    X(unlock_force_only, ELECTION, true, is_revoked(t->lock), s, coord_lock_sequencer(t->lock), \
-      ms)                                                                                       \
+#define FORMS(X)                                                                                  \
+    X(session_open, CLIENT, false, coord_session_id(r->session) != 0, client, within(ms))         \
+    X(get_stale, CLIENT, false, r->stat.size != 0, client, "/", ms)                               \
+    X(list_stale, CLIENT, false, r->listing != NULL, client, "/", NULL, 0, ms)                    \
+    X(status_get, CLIENT, false, t->future.count == CELL_MEMBERS, client, ms)                     \
+    X(members_get, CLIENT, false, r->members != NULL, client, ms)                                 \
+    X(members_change, CLIENT, true, r->members != NULL, client, &hold, ms)                        \
+    X(backup, CLIENT, false, t->notified, client, false, on_piece, t, ms)                         \
+    X(get, ELECTION, false, r->length == 1, s, t->path, ms)                                       \
+    X(get_with, ELECTION, false, r->length == 1, s, t->path, &cached, ms)                         \
+    X(stat_get, ELECTION, false, r->stat.lock_exclusive, s, t->path, ms)                          \
+    X(stat_get_with, ELECTION, false, r->stat.lock_exclusive, s, t->path, &quorum, ms)            \
+    X(list, NODE, false, t->future.count == 1, s, "/", NULL, 1, ms)                               \
+    X(list_with, NOTHING, false, r->listing != NULL, s, "/", NULL, 1, &stale, ms)                 \
+    X(children_get, NODE, false, t->future.count > 0, s, "/", ms)                                 \
+    X(set, NOTHING, true, r->stat.owner_session != 0, s, t->path, "v", 1, &ephemeral, ms)         \
+    X(create, NOTHING, true, r->stat.content_bytes == 1, s, t->path, "v", 1, NULL, ms)            \
+    X(create_sequential, NOTHING, true, !is_gone(t->future.text), s, t->path, "", 0, NULL, ms)    \
+    X(delete, NODE, true, is_gone(t->path), s, t->path, NULL, ms)                                 \
+    X(txn_commit, NODE, true, is_gone(t->path), t->txn, ms)                                       \
+    X(open, NODE, false, strcmp(coord_node_path(r->node), t->path) == 0, s, t->path, 0, ms)       \
+    X(node_get, NODE, false, r->content != NULL, t->node, ms)                                     \
+    X(node_set, NODE, true, r->stat.content_bytes == 1, t->node, "v", 1, NULL, ms)                \
+    X(node_delete, NODE, true, is_gone(t->path), t->node, ms)                                     \
+    X(lock_acquire, NODE, false, !is_revoked(r->lock), t->node, ms)                               \
+    X(lock_acquire_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                   \
+    X(trylock, NODE, false, !is_revoked(r->lock), t->node, ms)                                    \
+    X(trylock_with, NODE, false, is_shared(r->lock), t->node, &shared, ms)                        \
+    X(lock_acquire_all, NOTHING, false, !is_revoked(r->lock), s, &(const char *){t->path}, 1,     \
+      NULL, ms)                                                                                   \
+    X(lock_path, NOTHING, false, is_shared(r->lock), s, t->path, &shared, ms)                     \
+    X(semaphore_acquire, NOTHING, false, !is_revoked(r->lock), s, t->path, 2, NULL, ms)           \
+    X(lock_keep, LOCK, true, is_kept(t), take_own(t), COORD_KEEP_MS_MAX, "why", ms)               \
+    X(kept_renew, KEPT, true, is_kept(t), s, t->kept, 0, NULL, ms)                                \
+    X(kept_release, KEPT, true, !is_kept(t), s, t->kept, ms)                                      \
+    X(check_sequencer, ELECTION, false, r->revision > 0, s, coord_lock_sequencer(t->lock), ms)    \
+    X(campaign, NOTHING, false, r->election != NULL, s, t->path, "v", 1, ms)                      \
+    X(campaign_with, NODE, false, r->election != NULL, s, t->path, "v", 1, &delayed, ms)          \
+    X(leader, ELECTION, false, r->length == 1 && r->sequencer != NULL, s, t->path, ms)            \
+    X(observe, ELECTION, false, comes(&t->notified), s, t->path, on_leader, ms)                   \
+    X(watch_open, NODE, false, comes(&t->notified), s, t->path, present.what, on_event, ms)       \
+    X(watch_open_with, NODE, false, comes(&t->notified), s, t->path, &present, on_event, ms)      \
+    X(locks, ELECTION, false, t->future.count == 1, s, t->path, NULL, 0, ms)                      \
+    X(history, NOTHING, false, r->history != NULL, s, t->path, true, NULL, ms)                    \
+    X(changes, NODE, false, r->changes != NULL, s, t->path, true, NULL, ms)                       \
+    X(changes_with, NODE, false, r->changes != NULL, s, t->path, true, NULL, NULL, ms)            \
+    X(past, NOTHING, false, r->past != NULL, s, t->path, 0, recently, NULL, ms)                   \
+    X(past_with, NOTHING, false, r->past != NULL, s, t->path, 0, recently, &partial, NULL, ms)    \
+    X(forget, NODE, true, !is_gone(t->path), s, t->path, true, ms)                                \
+    X(history_limits_get, NOTHING, false, r->history_limits != NULL, s, ms)                       \
+    X(history_limits_set, NOTHING, true, r->error == COORD_OK, s, 7, COORD_HISTORY_UNCHANGED, ms) \
+    X(acl_set, NOTHING, true, removes_list(t->path), s, t->path, &all, 1, 0, ms)                  \
+    X(acl_get, NOTHING, false, r->acls != NULL, s, t->path, NULL, ms)                             \
+    X(acls, NOTHING, false, r->acls != NULL, s, t->path, ms)                                      \
+    X(quota_set, NOTHING, true, is_full(t->path), s, t->path, NULL, &no_nodes, 1, ms)             \
+    X(quotas, NOTHING, false, r->quotas != NULL, s, t->path, NULL, ms)                            \
+    X(sessions, NOTHING, false, t->future.count == 1, s, 0, 1, ms)                                \
+    X(session_exists, NOTHING, false, r->error == COORD_OK, s, coord_session_id(s), ms)           \
+    X(unlock_force, ELECTION, true, is_revoked(t->lock), s, t->path, ms)                          \
+    X(unlock_force_only, ELECTION, true, is_revoked(t->lock), s, coord_lock_sequencer(t->lock),   \
+      ms)                                                                                         \
     X(session_kill, SESSION, true, is_killed(t), s, coord_session_id(t->other), ms)
 
 #define FUNCTIONS(name, needs, writes, holds, ...)                   \
@@ -298,6 +307,8 @@ static void set_up(bool loop)
     for (int i = 0; i < FORMS_COUNT; i++)
         if (forms[i].needs >= LOCK)
             prepare_lock(&trials[i], forms[i].needs);
+    OK(RUN(&f, coord_stat_get_async, s, "/", MS));
+    recently.revision = f.result.revision;
 }
 
 static void tear_down(void)

@@ -171,6 +171,7 @@ static void use_locks(const struct opened *o)
     REFUSED(coord_command_wait_async(o->command, DEADLINE_MS, on_done, NULL));
     DONE(coord_command_signal(o->command, 9));
     NOTHING(coord_command_survivor(o->command) == 0);
+    NOTHING(coord_command_awaited(o->command, NULL) == 0);
     NOTHING(coord_command_killed_session(o->command, 0, NULL) == 0);
     NOTHING(coord_lock_lost(o->lock));
 }
@@ -240,6 +241,15 @@ static void use_sessions(const struct opened *o)
     REFUSED(coord_session_attach(o->client, NULL, 1, secret, &s));
     REFUSED(coord_session_kill(o->session, 1, DEADLINE_MS));
     REFUSED(coord_history(o->session, "/", true, NULL, 1, &(coord_history_page *){NULL}));
+    REFUSED(coord_changes(o->session, "/", true, NULL, 1, &(coord_change_page *){NULL}));
+    REFUSED(coord_changes_with(o->session, "/", true, NULL, NULL, 1, &(coord_change_page *){NULL}));
+    REFUSED(coord_past(o->session, "/", 0, (coord_moment){.revision = 1}, NULL, 1,
+                       &(coord_past_page *){NULL}));
+    REFUSED(coord_past_with(o->session, "/", 0, (coord_moment){.revision = 1}, NULL, NULL, 1,
+                            &(coord_past_page *){NULL}));
+    REFUSED(coord_forget(o->session, "/", true, 1));
+    REFUSED(coord_history_limits_get(o->session, 1, &(coord_history_limits){0}));
+    REFUSED(coord_history_limits_set(o->session, 1, 1, 1));
     REFUSED(coord_znode_get(o->session, "/", NULL, 1, &(coord_znode *){NULL}));
     REFUSED(coord_acl_set(o->session, "/", NULL, 0, 0, DEADLINE_MS));
     REFUSED(coord_acl_get(o->session, "/", NULL, DEADLINE_MS, &(coord_acl_listing *){NULL}));
@@ -305,6 +315,15 @@ static void use_async_forms(const struct opened *o)
     REFUSED(coord_list_stale_async(o->client, "/fork", NULL, 0, 1, on_done, NULL));
     REFUSED(coord_locks_async(o->session, "/fork", NULL, 0, 1, on_done, NULL));
     REFUSED(coord_history_async(o->session, "/", true, NULL, 1, on_done, NULL));
+    REFUSED(coord_changes_async(o->session, "/", true, NULL, 1, on_done, NULL));
+    REFUSED(coord_changes_with_async(o->session, "/", true, NULL, NULL, 1, on_done, NULL));
+    REFUSED(coord_past_async(o->session, "/", 0, (coord_moment){.revision = 1}, NULL, 1, on_done,
+                             NULL));
+    REFUSED(coord_past_with_async(o->session, "/", 0, (coord_moment){.revision = 1}, NULL, NULL, 1,
+                                  on_done, NULL));
+    REFUSED(coord_forget_async(o->session, "/", true, 1, on_done, NULL));
+    REFUSED(coord_history_limits_get_async(o->session, 1, on_done, NULL));
+    REFUSED(coord_history_limits_set_async(o->session, 1, 1, 1, on_done, NULL));
     REFUSED(coord_znode_get_async(o->session, "/", NULL, 1, on_done, NULL));
     REFUSED(
         coord_quota_set_async(o->session, "/", NULL, &(coord_quota_limit){0}, 1, 1, on_done, NULL));
@@ -389,7 +408,8 @@ static bool is_free_of_clients(const char *function)
         "coord_lock_info_kept",       "coord_cell_listing_free",
         "coord_activity_free",        "coord_evidence_free",
         "coord_acl_listing_free",     "coord_quota_limit_of",
-        "coord_znode_free",
+        "coord_znode_free",           "coord_change_page_free",
+        "coord_past_page_free",
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(names[i], function) == 0)

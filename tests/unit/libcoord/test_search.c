@@ -30,6 +30,15 @@ enum {
 
 static struct cell cell;
 
+/* Makes each stale read a call of its own, as beside servers that lack the stream. */
+static void keep_from_streams(coord_client *client)
+{
+    const struct client_search *search = search_lock(client);
+    for (struct remote *r = NULL; (r = search_next(search, r)) != NULL;)
+        r->reading.next_ns = NEVER_NS;
+    search_unlock(client);
+}
+
 /* A read that only the leader answers: the others say of it what one without a state says of
  * a stale one. */
 static coord_error read_of_leader(coord_client *client)
@@ -53,6 +62,7 @@ static uint32_t member_of(const char *address)
 static void test_search__who_has_no_state_is_passed_over(void)
 {
     coord_client *client = open_client(&cell);
+    keep_from_streams(client);
     for (int i = 0; i < READS; i++)
         CU_ASSERT_EQUAL(read_of_leader(client), COORD_OK);
 
@@ -86,6 +96,7 @@ static void test_search__a_silent_server_is_waited_for_once(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(c);
     CU_ASSERT_EQUAL_FATAL(coord_status_get(client, DEADLINE_MS, &status), COORD_OK);
     coord_status_free(status); /* now there is a connection to each */
+    keep_from_streams(client);
     cell_signal(&cell, silent, SIGSTOP);
     for (int i = 0; i < READS && !remote_failed_lately(&c->remote); i++)
         read_stale(client);

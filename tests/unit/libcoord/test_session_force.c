@@ -45,6 +45,23 @@ static void test_session_force__told_again_after_an_attach_it_is_released_once(v
     bench_release(b);
 }
 
+static void test_session_force__an_acknowledgement_is_sent_once_and_brings_a_renewal(void)
+{
+    bench_open(b);
+    bench_revoke(b, HANDLE);
+    bench_acknowledge(b, HANDLE);
+    uint64_t seq = last()->seq;
+    bench_acknowledge(b, HANDLE);
+    CU_ASSERT_EQUAL(count(COORD__V1__WRITE__OP_ACKNOWLEDGE_REVOKED), 1);
+    bench_let_go(b, HANDLE, FOREVER);
+    CU_ASSERT_EQUAL(count(COORD__V1__WRITE__OP_RELEASE), 1);
+    bench_clear(b);
+    bench_answer(b, seq, ERR_OK);
+    bench_wait_ms(b, 1);
+    CU_ASSERT_EQUAL(b->beats_count, 1);
+    bench_release(b);
+}
+
 static void test_session_force__the_release_does_not_wait_for_a_lease(void)
 {
     bench_open(b);
@@ -237,6 +254,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_session_force__told_again_after_an_attach_it_is_released_once),
+        TEST(test_session_force__an_acknowledgement_is_sent_once_and_brings_a_renewal),
         TEST(test_session_force__the_release_does_not_wait_for_a_lease),
         TEST(test_session_force__not_held_says_that_the_link_is_alive_and_renews_nothing),
         TEST(test_session_force__killed_it_is_expired_at_once_and_says_so),

@@ -207,6 +207,22 @@ static void assert_link_is_left_after(int64_t ms)
     bench_release(b);
 }
 
+/* A renewal waits for a heartbeat that is under way, and then for a round of its own. */
+static void test_session_patience__a_renewal_may_wait_for_a_distant_majority(void)
+{
+    enum { TRIP_MS = 300 };
+    bench_init(b);
+    b->term = b->sessions_count = 1;
+    b->ttl_ms = TTL_MS;
+    b->quorum_trip_ms = TRIP_MS;
+    bench_attach(b);
+    for (bench_clear(b); b->beats_count == 0;)
+        bench_wait_ms(b, 1);
+    bench_wait_ms(b, 2 * TRIP_MS);
+    CU_ASSERT_EQUAL(b->connects_count + b->disconnects_count, 0);
+    bench_release(b);
+}
+
 static void test_session_patience__an_attach_waits_longer_among_more_sessions(void)
 {
     const struct {
@@ -365,6 +381,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_session_patience__a_silent_server_is_left_after_a_sixth_of_a_short_lease),
+        TEST(test_session_patience__a_renewal_may_wait_for_a_distant_majority),
         TEST(test_session_patience__a_leader_that_stops_brings_no_jeopardy),
         TEST(test_session_patience__one_that_was_slow_is_found_again_in_time),
         TEST(test_session_patience__a_former_forwarder_is_not_blamed_for_a_silent_leader),

@@ -74,9 +74,41 @@ static void test_session_transfers__behind_a_proxy_only_its_own_bytes_keep_a_str
     bench_release(b);
 }
 
+/* Returns how long a read with a deadline of 500 ms waits, if bytes advance for `transfer_ms`. */
+static int timeout_ms(bool is_patient, int transfer_ms)
+{
+    enum { DEADLINE_MS = 500 };
+    Coord__V1__Read read = COORD__V1__READ__INIT;
+    begin(false, true);
+    client_session_step(b->session,
+                        &(struct client_event){.kind = CLIENT_EVENT_SUBMIT_READ,
+                                               .now_ns = b->now_ns,
+                                               .token = 1,
+                                               .read = &read,
+                                               .deadline_ns = b->now_ns + ms_to_ns(DEADLINE_MS),
+                                               .patience_ns = ms_to_ns(DEADLINE_MS) * is_patient},
+                        &b->out);
+    int passed_ms = 0;
+    for (bool is_told = false; !is_told && passed_ms < TRANSFER_MS;) {
+        passed_ms += stay_ms(STEP_MS, passed_ms < transfer_ms ? OWN : NONE);
+        for (uint32_t i = 0; i < b->out.count; i++)
+            is_told |= b->out.list[i].token == 1 && b->out.list[i].status == ERR_TIMEOUT;
+    }
+    bench_release(b);
+    return passed_ms;
+}
+
+static void test_session_transfers__a_patient_deadline_counts_from_the_last_bytes(void)
+{
+    CU_ASSERT_EQUAL(timeout_ms(true, 2000), 2500);
+    CU_ASSERT_EQUAL(timeout_ms(true, 0), 500);
+    CU_ASSERT_EQUAL(timeout_ms(false, 2000), 500);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_session_transfers__a_patient_deadline_counts_from_the_last_bytes),
         TEST(test_session_transfers__silence_counts_from_the_last_bytes_of_the_connection),
         TEST(test_session_transfers__bytes_renew_no_lease),
         TEST(test_session_transfers__an_open_waits_behind_the_bytes_of_its_connection),

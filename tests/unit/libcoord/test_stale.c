@@ -1,6 +1,7 @@
 /* test_stale.c - reads without a session, from any one server; listings as fresh as is
  * asked for; and a campaign with the options of a lock. */
 #include <coord/coord.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,20 +39,23 @@ static uint64_t put(const char *path, const char *content)
     return stat.modified_revision;
 }
 
-/* Whatever server was asked by chance has got that far: so all will have, soon. */
+/* A client keeps to one server, so each server is asked by a client of its own. */
 static bool has_come(void *context)
 {
     const uint64_t *least = context;
-    for (int i = 0; i < 2 * CELL_MEMBERS; i++) {
-        coord_listing *page;
-        if (coord_list_stale(client, "/", NULL, 0, DEADLINE_MS, &page) != COORD_OK)
-            return false;
-        uint64_t revision = page->revision;
+    bool all_have_it = true;
+    for (int i = 0; i < CELL_MEMBERS && all_have_it; i++) {
+        char address[32];
+        coord_client *own = NULL;
+        coord_listing *page = NULL;
+        (void)snprintf(address, sizeof address, "127.0.0.1:%d", cell.port + i);
+        all_have_it = coord_client_open(address, NULL, &own) == COORD_OK &&
+                      coord_list_stale(own, "/", NULL, 0, DEADLINE_MS, &page) == COORD_OK &&
+                      page->revision >= *least;
         coord_listing_free(page);
-        if (revision < *least)
-            return false;
+        coord_client_close(own);
     }
-    return true;
+    return all_have_it;
 }
 
 static void check_content(const char *path, const char *wanted, uint64_t least)

@@ -111,8 +111,10 @@ static void ask(const char *address)
 
 static void open_stream(void)
 {
-    static const struct stream_calls calls = {"/test/Stream", false,      JOINED_BYTES, false,
-                                              false,          on_message, on_end};
+    static const struct stream_calls calls = {.method = "/test/Stream",
+                                              .joined_bytes_max = JOINED_BYTES,
+                                              .message = on_message,
+                                              .end = on_end};
     uint32_t channel;
     stream = conn_call(conn_get(client, peer.address), &calls, NULL, &channel);
     stream_send(stream, BYTES("a"));
