@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "libcoord/progress/progress.h"
+#include "libcoord/src/api/span.h"
 #include "tools/common/disk.h"
 #include "tools/common/mirror.h"
 #include "tools/common/paths.h"
@@ -30,7 +31,7 @@ struct render {
     const struct arguments *a;
     const struct render_options *options;
     struct mustache template;
-    enum quote quote;
+    struct quoting quoting;
     struct mirror mirror;
     struct target target;
     struct problem not_updated, not_reloaded; /* as last reported; "" after a success */
@@ -123,13 +124,16 @@ static bool install(struct render *r, bool *changed, struct problem *why)
     if (r->options->template_file == NULL)
         return unreadable_check(node, r->target.source, why) &&
                target_install(&r->target, node, m->revision, changed, why);
-    struct quoted out = {.style = r->quote, .only_checks = r->options->quote == NULL};
+    struct outline outline = {0};
+    struct buffer out = BUFFER_INIT;
     template_note_lists(&r->template, &m->nodes);
     bool ok = template_expand(&r->template, &m->nodes, (struct template_access){is_denied, r->cell},
-                              &out, why) &&
-              target_install(&r->target, &(struct tree){.value = out.text, .length = out.length},
-                             m->revision, changed, why);
-    free(out.text);
+                              &outline, why) &&
+              quote_write(&outline, r->quoting, &out, why);
+    outline_release(&outline);
+    const struct tree file = {.value = (char *)out.data, .length = out.length};
+    ok = ok && target_install(&r->target, &file, m->revision, changed, why);
+    buffer_release(&out);
     return ok;
 }
 
@@ -137,9 +141,11 @@ static int attempt(struct render *r, bool is_first)
 {
     struct problem why;
     bool changed = false;
+    span_begin();
     int code = read_nodes(r, &why);
     if (code == EXIT_DONE && !install(r, &changed, &why))
         code = EXIT_REFUSED;
+    span_end();
     if (code != EXIT_DONE) {
         report(r, &r->not_updated, "not updated", &why);
     } else if (changed || is_first || r->not_updated.text[0] != '\0') {
@@ -204,10 +210,8 @@ static bool load_template(struct render *r, struct problem *why)
 {
     const struct render_options *o = r->options;
     size_t length;
-    if (o->quote != NULL)
-        (void)quote_parse(o->quote, &r->quote);
-    else
-        r->quote = quote_of_file(o->target);
+    r->quoting.file = quote_syntax_of_file(o->target);
+    r->quoting.has_style = o->quote != NULL && quote_parse(o->quote, &r->quoting.style);
     if (!r->target.is_stream && is_same_file(o->template_file, o->target)) {
         problem_set(why, "--render would overwrite the template");
         return false;

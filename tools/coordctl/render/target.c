@@ -122,7 +122,8 @@ static bool run(struct target *t, const struct site *s, const struct tree *draft
         words.value = draft->value;
         words.value_length = draft->length;
     }
-    int code = event_run(checks ? t->options->check : t->options->exec, &words, &t->told);
+    int code = checks ? event_check(t->options->check, &words, &t->told)
+                      : event_run(t->options->exec, &words, &t->told);
     free(file);
     if (code == 0 && !t->told)
         return true;

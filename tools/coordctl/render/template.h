@@ -12,7 +12,6 @@ enum {
     TEMPLATE_BYTES_MAX = 1 << 20,
     TEMPLATE_DEPTH_MAX = 16,
     TEMPLATE_SOURCES_MAX = 1000,
-    TEMPLATE_OUTPUT_BYTES_MAX = 64 << 20,
     TEMPLATE_STEPS_MAX = 10000000,
 };
 
@@ -52,10 +51,11 @@ struct template_access {
     void *context;
 };
 
-/* Appends to `out`. Fails if the result could depend on an unreadable node, or if the parent of a
- * list is missing and no inverted section handles that. */
+/* Fills the empty `out`, which the caller releases in any case. Fails if the result could depend on
+ * an unreadable node, or if a section that prints a value lacks its node and no inverted section
+ * handles that. */
 bool template_expand(const struct mustache *t, const struct tree *nodes,
-                     struct template_access access, struct quoted *out, struct problem *why);
+                     struct template_access access, struct outline *out, struct problem *why);
 /* Such a name is that of a condition on the position in a list. */
 bool template_is_position(const char *name);
 /* Moves *name past each leading "../", and returns their number. */

@@ -98,6 +98,12 @@ static bool has_bad_component(const char *name)
     }
 }
 
+/* A name such as *.example.com is ordinary, so only a star at the end of a component counts. */
+static bool has_wildcard(const char *name)
+{
+    return name[strlen(name) - 1] == '*' || strstr(name, "*/") != NULL;
+}
+
 /* A relative name makes the outermost section a list if it can refer to no other one. */
 static bool bind_relative(struct parser *p, const char *name)
 {
@@ -150,6 +156,13 @@ static bool add_named(struct parser *p, enum tag_kind kind, const char *name)
         return problem_set(p->why, "line %zu: a tag needs a name on one line", p->line);
     if (strlen(name) > NAME_BYTES_MAX)
         return problem_set(p->why, "line %zu: a name exceeds %d bytes", p->line, NAME_BYTES_MAX);
+    if (strstr(name, p->open) != NULL)
+        return problem_set(p->why, "line %zu: a tag cannot contain another tag", p->line);
+    if (opens && has_wildcard(name))
+        return problem_set(p->why,
+                           "line %zu: '%s' has a wildcard; a section lists the children of its "
+                           "node without one",
+                           p->line, name);
     const char *rest = name;
     if ((template_skip_ups(&rest) > 0 && strcspn(rest, "/") == 0) || has_bad_component(rest))
         return problem_set(p->why, "line %zu: a component of '%s' is empty, . or ..", p->line,
