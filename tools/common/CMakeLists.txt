@@ -1,8 +1,10 @@
 # What coordctl and the console share. It uses only <coord/coord.h>, libcoord/base and the clock.
 add_library(coord_common STATIC
+    arrivals.c
     claims.c
     disk.c
     findings.c
+    flight.c
     graph.c
     json.c
     json_forms.c

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/common/json_forms.h"
 #include "tools/common/kind.h"
 #include "tools/common/memory.h"
@@ -131,8 +132,7 @@ static bool leads_out_of_sight(const coord_status *s, const coord_status *earlie
 /* A network that fails does not accept a connection first. */
 static bool turns_away(const coord_member *m)
 {
-    return strstr(m->unreached, "closed") != NULL || strstr(m->unreached, "reset") != NULL ||
-           strstr(m->unreached, "Broken pipe") != NULL;
+    return (m->cause & CAUSE_HUNG_UP) != 0;
 }
 
 static const char *way_to(const coord_status *s, uint32_t id)
@@ -143,12 +143,12 @@ static const char *way_to(const coord_status *s, uint32_t id)
     return REPAIR_THE_WAY;
 }
 
-/* Returns the remedy if `why` says that a member's admitted.txt keeps this client out, or NULL. */
-static const char *way_to_admission(const char *why)
+/* Returns the remedy if a member's admitted.txt keeps this client out, or NULL. */
+static const char *way_to_admission(unsigned cause)
 {
-    if (strstr(why, "cannot use its admitted.txt") != NULL)
+    if ((cause & CAUSE_ADMISSIONS_UNUSABLE) != 0)
         return "correct admitted.txt, which the member rereads by itself; a restart would fail";
-    if (strstr(why, "admitted.txt has no line") != NULL)
+    if ((cause & CAUSE_NOT_ADMITTED) != 0)
         return "send the output of 'coordctl cert pin' to the party of that member";
     return NULL;
 }
@@ -156,8 +156,8 @@ static const char *way_to_admission(const char *why)
 static const char *way_to_service(const coord_status *s, const coord_status *earlier)
 {
     for (size_t i = 0; i < s->members_count; i++)
-        if (s->members[i].pid == 0 && way_to_admission(s->members[i].unreached) != NULL)
-            return way_to_admission(s->members[i].unreached);
+        if (s->members[i].pid == 0 && way_to_admission(s->members[i].cause) != NULL)
+            return way_to_admission(s->members[i].cause);
     return leads_out_of_sight(s, earlier, s->unreachable_leader) ? way_to(s, s->unreachable_leader)
                                                                  : kind_of(s->list)->stopped;
 }
@@ -317,11 +317,11 @@ static const char *replacement(const coord_member_list *list, uint32_t id, bool 
     return ret;
 }
 
-const char *findings_for_refusal(const char *why)
+const char *findings_for_refusal(unsigned cause)
 {
-    if (strstr(why, "this server is empty") == NULL)
-        return way_to_admission(why);
-    if (strstr(why, "all seats are empty") != NULL)
+    if ((cause & CAUSE_SEAT_EMPTY) == 0)
+        return way_to_admission(cause);
+    if ((cause & CAUSE_ALL_SEATS_EMPTY) != 0)
         return "for a new cell, run 'coordctl found'; if it has served before, check the mounts, "
                "and then see 'coordd restore --help'";
     return "an empty seat needs a leader, or all other seats for a founding; its log says what to "
@@ -360,11 +360,11 @@ static void check_role(struct findings *f, const coord_status *s, const coord_st
                                      m->id, m->address, roster_find(list, m->id)->silent_ms,
                                      m->unreached[0] != '\0' ? ": " : "", m->unreached),
                         REPAIR_THE_WAY);
-    else if (m->pid == 0 && findings_for_refusal(m->unreached) != NULL)
+    else if (m->pid == 0 && findings_for_refusal(m->cause) != NULL)
         findings_remedy(findings_add(f, WARNING, "member", m->id,
                                      "member %u at %s does not answer: %s", m->id, m->address,
                                      m->unreached),
-                        "%s", findings_for_refusal(m->unreached));
+                        "%s", findings_for_refusal(m->cause));
     else if (m->pid == 0 && !leads_out_of_sight(s, earlier, m->id))
         findings_remedy(findings_add(f, WARNING, "member", m->id,
                                      "member %u at %s does not answer%s%s", m->id, m->address,

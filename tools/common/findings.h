@@ -20,9 +20,9 @@ enum {
 /* A bare `coordd serve` would lack the settings of a packaged server, such as TLS. */
 #define FINDINGS_START "'systemctl restart coordd' or the usual 'coordd serve'"
 
-/* Returns the remedy if `why` says that a server runs, but is an empty seat or does not admit this
- * client. Otherwise it returns NULL. */
-const char *findings_for_refusal(const char *why);
+/* Returns the remedy if the cause (cause.h) says that a server runs, but is an empty seat or does
+ * not admit this client. Otherwise it returns NULL. */
+const char *findings_for_refusal(unsigned cause);
 
 struct finding {
     bool critical;        /* clients are refused already, or the next failure stops the cell */

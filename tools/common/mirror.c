@@ -2,10 +2,10 @@
 #define _GNU_SOURCE
 #include "tools/common/mirror.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/arrivals.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/walk.h"
@@ -34,7 +34,7 @@ struct mirror_source {
     struct mirror *m;
     const struct source *source;
     coord_watch *watch; /* owned; NULL while it is closed */
-    sem_t *answered;
+    struct arrivals *answered;
     bool is_asked;
     coord_error error;
     char *detail; /* owned */
@@ -265,7 +265,7 @@ static void on_answer(void *context, const coord_result *result)
     q->children_count = result->error == COORD_OK ? result->stat.children_count : 0;
     if (result->watch != NULL)
         q->watch = result->watch;
-    sem_post(q->answered);
+    arrivals_note(q->answered);
 }
 
 /* Asks about each source that `ask` takes, all at once, and waits for the answers. Returns the
@@ -274,10 +274,10 @@ static coord_error ask_all(struct update *u, bool (*ask)(struct mirror_source *q
 {
     struct mirror *m = u->m;
     coord_error first = COORD_OK;
-    sem_t answered;
-    sem_init(&answered, 0, 0);
     for (size_t next = 0; next < m->sources_count;) {
         size_t asked = 0;
+        struct arrivals answered;
+        arrivals_begin(&answered);
         for (; next < m->sources_count && asked < COORD_ASYNC_MAX; next++) {
             struct mirror_source *q = &m->followed[next];
             coord_error error = COORD_OK;
@@ -287,10 +287,8 @@ static coord_error ask_all(struct update *u, bool (*ask)(struct mirror_source *q
             if (error != COORD_OK)
                 on_answer(q, &(coord_result){.error = error, .detail = coord_error_detail()});
         }
-        while (asked > 0)
-            asked -= sem_wait(&answered) == 0;
+        arrivals_await(&answered, asked);
     }
-    sem_destroy(&answered);
     for (size_t i = 0; i < m->sources_count; i++) {
         struct mirror_source *q = &m->followed[i];
         if (first == COORD_OK && q->is_asked)

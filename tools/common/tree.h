@@ -11,7 +11,6 @@
 /* What a node's stat says about its lock. */
 enum tree_lock {
     TREE_FREE,
-    TREE_RESIGNED, /* free; its last leader has resigned, and nobody has written it since */
     TREE_LOCKED,   /* held, waited for or delayed, and nobody leads */
     TREE_MAY_LEAD, /* only coord_leader can say whether the holder was elected */
     TREE_LEADS,

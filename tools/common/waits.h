@@ -2,8 +2,9 @@
  *
  * A waiter points to its lock, and a lock to its holders. That includes a shared waiter of a shared
  * lock, which waits behind an exclusive one. A revoked holder will lose the lock and has no edge.
- * A deadlock is a cycle with at least two sessions: threads of one session may queue behind each
- * other. */
+ * The first waiter for all permits of a semaphore points to those. If nobody holds its lock, that
+ * lock is reserved for it and points to it, because all other waiters are behind it. A deadlock is
+ * a cycle with at least two sessions: threads of one session may queue behind each other. */
 #ifndef COMMON_WAITS_H
 #define COMMON_WAITS_H
 

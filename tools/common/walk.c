@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "libcoord/base/avl.h"
-#include "libcoord/base/list.h"
-#include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/api/span.h"
+#include "tools/common/flight.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/unreadable.h"
@@ -29,11 +29,7 @@ enum { SHORT_BYTES = 2048, SHORT_CHILDREN = 16, LONG_COST = 8 };
 enum { WINDOW = WALK_REQUESTS_MAX * LONG_COST };
 _Static_assert((int)WINDOW <= (int)COORD_ASYNC_MAX, "a session refuses more");
 
-/* On a slow link, the last request and the session's renewals wait behind all answers in flight. So
- * the expected bytes of those are limited too. An answer's delay beyond the fastest one shows how
- * fast the link has carried what was in flight. The limit rises to what it carries in QUEUE_MS and
- * two round trips. */
-enum { FLIGHT_BYTES_FIRST = 256 << 10, QUEUE_MS = 1000, GROWTH_MAX = 8 };
+enum { FLIGHT_BYTES_FIRST = 256 << 10 };
 enum { STAT_BYTES = 80, PAGE_CHILDREN = 1000 }; /* what a server sends, about and at most */
 
 struct tally {
@@ -51,12 +47,8 @@ struct task {
     bool is_short;
     bool may_gather;      /* a TASK_CHILDREN may follow this page */
     size_t content_bytes; /* as listed */
-    size_t cost, expected_bytes, flight_bytes_at_start, answers_at_start;
-    struct list place; /* in walker.flight */
-    int64_t started_ns;
-    /* When the oldest request began that flight_bytes_at_start counts. Answers arrive in batches,
-     * so it may count some that the link has carried already. */
-    int64_t flight_since_ns;
+    size_t answers_at_start;
+    struct flight_load load;
     struct tally tally;
     char *who; /* owned; in TASK_PARENT our own name, about which we may always ask */
 };
@@ -69,9 +61,8 @@ struct walker {
     pthread_mutex_t mutex; /* guards the rest */
     pthread_cond_t has_room;
     struct task *queue, **tail; /* owned */
-    size_t in_flight, window, pushed, answers, visited, leaves, bytes;
-    struct list flight; /* of the started tasks, oldest first */
-    size_t flight_bytes, flight_bytes_max, fastest_ms;
+    size_t pushed, answers, visited, leaves, bytes;
+    struct flight flight;
     bool *has_lists; /* owned; for each source, whether TASK_LISTS was queued */
     coord_error error;
 };
@@ -246,7 +237,7 @@ static void take_failure(struct walker *k, const struct task *t, const coord_res
         push(k, TASK_PAGE, t->source, t->path, NULL)->tally = t->tally;
     } else if (is_late && k->answers > t->answers_at_start) {
         /* It waited behind our other requests, on a slow link or under a rate quota. */
-        k->window = (k->window + 1) / 2;
+        flight_back_off(&k->flight);
         struct task *again = push(k, t->kind, t->source, t->path, t->after);
         again->tally = t->tally;
         again->content_bytes = t->content_bytes;
@@ -291,52 +282,16 @@ static size_t expected_bytes(const struct task *t)
            (count < PAGE_CHILDREN ? count : PAGE_CHILDREN) * (STAT_BYTES + strlen(t->path));
 }
 
-static bool has_room(const struct walker *k)
-{
-    return k->in_flight < k->window && k->flight_bytes < k->flight_bytes_max;
-}
-
-static void enter_flight(struct walker *k, struct task *t, bool has_session)
-{
-    t->cost = t->is_short && has_session ? 1 : LONG_COST;
-    t->expected_bytes = expected_bytes(t);
-    k->in_flight += t->cost;
-    k->flight_bytes += t->expected_bytes;
-    t->flight_bytes_at_start = k->flight_bytes;
-    t->answers_at_start = k->answers;
-    t->started_ns = lease_clock_ns();
-    list_append(&k->flight, &t->place);
-    t->flight_since_ns = container_of(list_first(&k->flight), struct task, place)->started_ns;
-}
-
-static void leave_flight(struct walker *k, struct task *t, coord_error error)
-{
-    int64_t now_ns = lease_clock_ns();
-    size_t took_ms = (size_t)((now_ns - t->started_ns) / NS_PER_MS);
-    size_t flight_ms = (size_t)((now_ns - t->flight_since_ns) / NS_PER_MS);
-    list_remove(&t->place);
-    k->in_flight -= t->cost;
-    k->flight_bytes -= t->expected_bytes;
-    if (error != COORD_OK)
-        return;
-    k->fastest_ms = took_ms < k->fastest_ms ? took_ms : k->fastest_ms;
-    size_t wanted_ms = QUEUE_MS + 2 * k->fastest_ms;
-    size_t delay_ms = flight_ms - k->fastest_ms + wanted_ms / GROWTH_MAX;
-    size_t bytes = t->flight_bytes_at_start * wanted_ms / delay_ms;
-    if (k->flight_bytes_max < bytes)
-        k->flight_bytes_max = bytes;
-}
-
 static void on_answer(void *context, const coord_result *result)
 {
     struct task *t = context;
     struct walker *k = t->walker;
     pthread_mutex_lock(&k->mutex);
     take(k, t, result);
-    leave_flight(k, t, result->error);
+    flight_leave(&k->flight, &t->load, result->error == COORD_OK, lease_clock_ns());
     task_free(t);
     bool has_next_page = k->queue != NULL && k->queue->kind == TASK_PAGE && k->queue->after != NULL;
-    if (k->in_flight <= k->window - k->window / 8 || has_next_page)
+    if (k->flight.cost <= k->flight.window - k->flight.window / 8 || has_next_page)
         pthread_cond_signal(&k->has_room);
     pthread_mutex_unlock(&k->mutex);
 }
@@ -383,13 +338,7 @@ static void move_to_session(struct walk *w)
 coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
                      struct problem *why)
 {
-    struct walker k = {.w = w,
-                       .sources = sources,
-                       .why = why,
-                       .tail = &k.queue,
-                       .window = WINDOW,
-                       .flight_bytes_max = FLIGHT_BYTES_FIRST,
-                       .fastest_ms = SIZE_MAX};
+    struct walker k = {.w = w, .sources = sources, .why = why, .tail = &k.queue};
     coord_session *given = w->session;
     bool is_long = false;
     w->oldest_revision = UINT64_MAX;
@@ -399,12 +348,13 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
         k.has_lists[i] = false;
         push(&k, TASK_NODE, i, paths_inside(sources[i].path), NULL)->is_short = w->skips_values;
     }
-    list_init(&k.flight);
+    flight_init(&k.flight, WINDOW, FLIGHT_BYTES_FIRST, w->deadline_ms);
+    span_begin();
     pthread_mutex_init(&k.mutex, NULL);
     pthread_cond_init(&k.has_room, NULL);
     pthread_mutex_lock(&k.mutex);
-    while (k.queue != NULL || k.in_flight > 0) {
-        if (k.queue == NULL || !has_room(&k)) {
+    while (k.queue != NULL || k.flight.cost > 0) {
+        if (k.queue == NULL || !flight_has_room(&k.flight, 0)) {
             pthread_cond_wait(&k.has_room, &k.mutex);
         } else if (k.error != COORD_OK || (w->leaves_max != 0 && k.leaves >= w->leaves_max)) {
             w->is_partial = true;
@@ -418,7 +368,9 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
             bool has_session = w->client == NULL || w->session != given;
             struct task *t = pop(&k);
             size_t done = k.visited > k.answers ? k.visited : k.answers;
-            enter_flight(&k, t, has_session);
+            t->answers_at_start = k.answers;
+            flight_enter(&k.flight, &t->load, t->is_short && has_session ? 1 : LONG_COST,
+                         expected_bytes(t), lease_clock_ns());
             pthread_mutex_unlock(&k.mutex);
             start(w, t);
             if (w->progress.update != NULL)
@@ -429,6 +381,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
     pthread_mutex_unlock(&k.mutex);
     pthread_cond_destroy(&k.has_room);
     pthread_mutex_destroy(&k.mutex);
+    span_end();
     free(k.has_lists);
     if (w->session != given)
         (void)coord_session_close(w->session, w->deadline_ms);
@@ -438,20 +391,14 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
 
 bool walk_is_only_a_lock(const coord_stat *stat)
 {
-    return stat->transient &&
-           (stat->content_bytes == 0 ||
-            (stat->lock_exclusive && stat->content_generation == stat->lock_generation));
+    return stat->transient && (stat->content_bytes == 0 || stat->elected == COORD_ELECTED_YES);
 }
 
-/* An election and a resignation change the content in the same entry as the lock (E1). */
 enum tree_lock walk_lock(const coord_stat *stat)
 {
-    bool changed_together = stat->content_generation == stat->lock_generation;
-    if (stat->lock_exclusive && stat->content_generation >= stat->lock_generation)
-        return changed_together && stat->content_bytes > 0 ? TREE_LEADS : TREE_MAY_LEAD;
-    if (stat->lock_holders_count > 0 || stat->lock_waiters_count > 0 || stat->lock_delayed)
-        return TREE_LOCKED;
-    return changed_together && stat->content_bytes == 0 && stat->lock_generation > stat->instance
-               ? TREE_RESIGNED
-               : TREE_FREE;
+    if (stat->elected != COORD_ELECTED_NO)
+        return stat->elected == COORD_ELECTED_YES ? TREE_LEADS : TREE_MAY_LEAD;
+    bool is_locked =
+        stat->lock_holders_count > 0 || stat->lock_waiters_count > 0 || stat->lock_delayed;
+    return is_locked ? TREE_LOCKED : TREE_FREE;
 }

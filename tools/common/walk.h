@@ -1,7 +1,8 @@
 /* walk.h - reads nodes and subtrees with many requests in flight.
  *
  * A readable node that exists throughout is visited once, after its parent if that is readable.
- * Missing nodes are skipped. The result is no snapshot; mirror.h makes one of it. */
+ * Missing nodes are skipped. The result is no snapshot; mirror.h makes one of it. A walk is a
+ * span (libcoord/src/api/span.h), so a quorum confirms the leader only for its first requests. */
 #ifndef COMMON_WALK_H
 #define COMMON_WALK_H
 
@@ -60,8 +61,7 @@ coord_error walk_run(struct walk *w, const struct source *sources, size_t count,
  * frees it. */
 char *walk_address(const char *path);
 
-/* Whether the node is transient, and has no content but the value with which its leader was
- * elected. */
+/* Whether the node is transient, and has no content but its leader's value. */
 bool walk_is_only_a_lock(const coord_stat *stat);
 enum tree_lock walk_lock(const coord_stat *stat);
 

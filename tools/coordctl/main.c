@@ -18,13 +18,13 @@
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/common/units.h"
+#include "tools/coordctl/cli/check_process.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/complete.h"
 #include "tools/coordctl/cli/local_cell.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/cli/usage.h"
-#include "tools/coordctl/commands/health/runner.h"
 #include "tools/coordctl/shell/process.h"
 #include "tools/coordctl/shell/shell.h"
 
@@ -45,7 +45,7 @@ static void anchor_tls_folder(void)
 
 static int locate_cell(const struct command *c, struct arguments *a)
 {
-    bool is_given = a->endpoints != NULL;
+    bool is_given = a->has_endpoints = a->endpoints != NULL;
     if (!is_given)
         a->endpoints = getenv("COORD_ENDPOINTS");
     if (is_given && a->endpoints[0] == '\0')
@@ -138,7 +138,7 @@ static int run(const struct command *c, struct arguments *a)
     if (path != NULL)
         cell_choose(&cell, path);
     export_cell(&cell, a);
-    int code = c->run(&cell, a);
+    int code = command_run(c, &cell, a);
     if (code != EXIT_DONE && path != NULL &&
         (strcmp(path, "/ls") == 0 || strcmp(path, "/ls/") == 0))
         text_message("a path names its cell as /ls/NAME/...; 'coordctl cell ls' lists the names");
@@ -177,7 +177,7 @@ __attribute__((constructor(101))) static void open_standard_streams(void)
 int main(int argc, char **argv)
 {
     coord_guardian_main(argc, argv);
-    runner_main(argc, argv);
+    check_process_main(argc, argv);
     ending_prepare();
     if (argc > 2 && strcmp(argv[1], "__complete") == 0)
         return complete_main(argc - 2, argv + 2);

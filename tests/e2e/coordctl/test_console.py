@@ -10,10 +10,12 @@ import re
 import signal
 import socket
 import subprocess
+import types
 import unittest
 import urllib.parse
+from unittest import mock
 
-from support import cell, metrics, secure
+from support import cell, distance, metrics, secure
 
 
 class Console:
@@ -94,7 +96,7 @@ class Http(unittest.TestCase):
         self.cell.ok("put", "/fixed", "old")
         console = Console(self, self.cell)
         generation = console.api("node", path="/fixed")["content_generation"]
-        for route in "put", "delete", "revoke":
+        for route in "put", "delete", "revoke", "revert":
             self.assertIn("read-only", console.api(route, b"new", 403, path="/fixed", generation=generation))
         self.assertEqual(self.cell.ok("get", "/fixed"), "old\n")
         self.assertFalse(console.api("pulse")["writable"])
@@ -149,6 +151,27 @@ class Http(unittest.TestCase):
         self.assertEqual([(l["path"], "content" in l) for l in console.api("elections", path="/blocked")["locks"]],
                          [("/blocked/post", False)])
 
+    def test_an_election_stays_listed_if_its_leader_dies_before_the_console_asks_for_it(self):
+        own, path = self.enterContext(distance.DistantCell(0)), "/race/post"
+        campaign = "elect", path, "--value", "v", "--delay", "60s"
+        leader = self.enterContext(own.begin(*campaign))
+        leader.line()
+        self.enterContext(own.begin(*campaign))
+        own.wait_in_line(path)
+        living, carry = [leader], own.distance.carry
+
+        def carry_after_the_death(source, *rest):
+            def recv(size):  # the listing asks for the folder, so this is the question who leads
+                data = source.recv(size)
+                if living and source.getsockname()[1] == own.servers[0].port and path.encode() in data:
+                    living.pop().signal(signal.SIGKILL)
+                    cell.until(lambda: not own.lock(path)["holders"], 30, "the leader has gone")
+                return data
+            carry(types.SimpleNamespace(recv=recv), *rest)
+        self.enterContext(mock.patch.object(own.distance, "carry", carry_after_the_death))
+        locks = Console(self, own, "--deadline", "1m").api("elections", path="/race")["locks"]
+        self.assertEqual(([(l["path"], l["waiters_count"], "content" in l) for l in locks], living), ([(path, 1, False)], []))
+
     def test_locks_elections_and_sessions(self):
         console = Console(self, self.cell, "--write")
         holder = self.enterContext(self.cell.begin("lock", "/held/job"))
@@ -191,6 +214,19 @@ class Http(unittest.TestCase):
         changes = console.api("changes", path="/", after=0)
         self.assertEqual((changes["events"][-1]["path"], changes["skipped"]), ("/newest", True))
 
+    def test_the_past_comes_in_pages_with_cut_values(self):
+        console, paths = Console(self, self.cell, "--write"), [f"/past/n{i:03}" for i in range(250)]
+        self.cell.ok("import", input="".join(json.dumps({"path": path, "content": "x" + "é" * 200}) + "\n" for path in paths))
+        first = console.api("past", path="/past")
+        rest = console.api("past", path="/past", after=first["next"])
+        self.assertEqual([c["path"] for c in first["changes"] + rest["changes"]], [*reversed(paths), "/past"])
+        self.assertEqual((len(first["changes"]), rest["next"]), (200, 0))
+        newest = first["changes"][0]
+        self.assertEqual((newest["after"]["content"], newest["after"]["cut"]), ("x" + "é" * 99, True))
+        console.api("past", status=400, path="/past", after="x")
+        for revision in "", 0, newest["revision"]:  # the node did not exist before the last one
+            console.api("revert", b"", 400, path=newest["path"], after=revision, generation=newest["revision"])
+
     def test_start_and_end(self):
         port = cell.free_ports(1)
         console = Console(self, self.cell, "--port", str(port))
@@ -219,6 +255,10 @@ class Rights(unittest.TestCase):
         self.assertEqual(console.api("node", status=403, path="/secret")["error"], "PERMISSION")
         self.assertNotIn("error", Console(self, own, "--tls-dir", str(certs.user("eve")), "/secret").api("ping"))
         self.assertNotIn("secret", json.dumps(console.api("changes", path="/", after=0)))
+        own.ok("--tls-dir", str(certs.dir / "member-1"), input="put /secret 2\nput /open 2\n")
+        self.assertEqual([(c["kind"], c["path"]) for c in console.api("past", path="/")["changes"] if c["path"] != "/"],
+                         [("wrote", "/open")])
+        console.api("earlier", status=403, path="/secret", after=console.api("changes", path="/", after=0)["revision"])
         self.assertIn("bob", console.api("put", b"x", 403, path="/new", generation=0)["text"])
 
 

@@ -187,6 +187,99 @@ class Page(unittest.TestCase):
         self.page.click("Revoke")
         self.assertEqual(holder.wait(), 76)
 
+    def test_a_revocation_is_not_called_done_while_a_hung_holder_has_the_lock(self):
+        holder = self.enterContext(self.cell.begin("lock", "/hung", "--ttl", "60s"))
+        holder.line()
+        self.go("locks?path=/hung", "holds")
+        holder.signal(signal.SIGSTOP)
+        try:
+            self.page.click("Revoke")
+            self.page.click("Revoke")
+            self.page.shows("/hung is being revoked", "#notices")
+            self.page.shows("revoking")
+            self.assertNotIn("was revoked", self.page.text("#notices"))
+        finally:
+            holder.signal(signal.SIGCONT)
+        self.page.shows("/hung was revoked.", "#notices")
+        self.assertIsNone(self.cell.lock("/hung"))
+
+    def test_changes_show_who_wrote_what_also_after_many_other_revisions(self):
+        self.cell.ok("put", "-p", "/app/port", "8080")
+        writer = self.enterContext(self.cell.begin("put", "/app/port", MARKUP))
+        self.assertEqual(writer.wait(), 0)
+        self.cell.ok(input="put /noise x\n" * 250)
+        self.go("tree?path=/app/port", "Generation")
+        self.page.value("[...document.querySelectorAll('main a')].find(a => a.textContent === 'Changes').click()")
+        self.page.shows(f"wrote,/app/port,8080,{MARKUP},", "tbody tr:first-child td")
+        self.assertRegex(self.page.text("tbody tr:first-child td"), rf"pid {writer.process.pid},\d{{4}}-\d\d-\d\d ")
+        self.cell.ok("forget", "/app/port")
+        self.page.shows("wrote,/app/port,forgotten,", "tbody td")
+        self.assertNotIn("Put back", self.page.text("main"))
+
+    def test_without_a_history_changes_show_the_events_of_a_quiet_path(self):
+        own = self.enterContext(cell.Cell(1, options=(*cell.STEADY, "--level-after", "never")))
+        own.ok(input="put /quiet x\n" + "put /noise x\n" * 250)
+        self.address = self.enterContext(own.begin("console")).line()
+        self.go("changes?path=/quiet", "created/quiet")
+        self.assertNotIn("Who", self.page.text("th"))
+
+    def test_an_old_value_is_put_back_after_a_confirmation(self):
+        old = "a long value " * 30
+        for value in old, "mistake":
+            self.cell.ok("put", "/undone", value)
+        self.go("changes?path=/undone", "mistake")
+        self.page.click("Put back")
+        self.page.shows(f"mistake,{old}", "dialog[open] pre")
+        self.cell.ok("put", "/undone", "theirs")
+        self.page.click("Put back")
+        self.page.shows(f"theirs,{old}", "dialog pre")
+        self.assertEqual(self.cell.ok("get", "/undone"), "theirs\n")
+        self.page.click("Put back")
+        self.page.shows("/undone was put back.", "#notices")
+        self.assertEqual(self.cell.ok("get", "/undone"), old + "\n")
+        self.cell.ok("rm", "/undone")
+        self.page.shows("deleted/undone")
+        self.page.click("Put back")
+        self.page.shows("will be created", "dialog[open]")
+        self.page.click("Put back")
+        self.page.shows("created/undone", "tbody tr:first-child")
+        self.assertEqual(self.cell.ok("get", "/undone"), old + "\n")
+
+    def test_a_lock_shows_its_former_holders(self):
+        leader = self.enterContext(self.cell.begin("elect", "/former", "--value", "a:80"))
+        leader.line()
+        force = self.enterContext(self.cell.begin("unlock", "--force", "/former"))
+        self.assertEqual(force.wait(), 0)
+        self.go("tree?path=/former", "Former holders")
+        self.assertRegex(self.page.text("tbody td"), rf"pid {leader.process.pid},.*,a:80,forced by .* pid {force.process.pid}$")
+
+    def test_saving_a_registration_that_has_ended_creates_no_node(self):
+        instance = self.enterContext(self.cell.begin("register", "/instance", "a:80"))
+        cell.until(lambda: self.cell.ctl("get", "/instance").returncode == 0, 30, "it is registered")
+        self.edit("/instance", "b:80")
+        instance.signal(signal.SIGTERM)
+        instance.wait()
+        for _ in range(2):
+            self.page.click("Save")
+            self.page.shows("it has gone with the program", "#failure")
+        self.assertNotIn("instance", self.cell.ok("ls", "/"))
+
+    def test_the_page_of_a_lock_shows_more_than_12_waiters(self):
+        self.enterContext(self.cell.begin("lock", "/queue")).line()
+        for _ in range(14):
+            self.enterContext(self.cell.begin("lock", "/queue"))
+        self.cell.wait_in_line("/queue", 14)
+        self.go("locks?path=/queue", "and 2 more")
+        self.page.value("document.querySelector('.queue a').click()")
+        self.page.shows("14. ", ".waiter")
+
+    def test_deleting_the_last_child_of_a_page_shows_the_others(self):
+        self.cell.ok(input="put -p /paged/first 1\nput /paged/last 2\n")
+        self.go("tree?path=/paged/last&after=first", "Generation")
+        self.page.click("Delete")
+        self.page.click("Delete")
+        self.page.shows("first", ".children")
+
     def test_an_election_is_listed_during_its_delay(self):
         campaign = "elect", "/delayed", "--delay", "60s", "--no-witness", "--value", "the value"
         leader = self.enterContext(self.cell.begin(*campaign, "--ttl", "4s"))

@@ -237,8 +237,8 @@ class Copy(Case):
     def test_a_move_does_not_leave_an_access_list_behind(self) -> None:
         put({"/guarded/key": b"secret"})
         own.ok("acl", "set", "/guarded/key", "alice=admin")
-        self.refused(1, "set one for /moved/key", "mv", "/guarded", "/moved")
-        self.refused(1, "set one for /copied/key", "cp", "-r", "/guarded", "/copied")
+        self.refused(1, "--accept-rights", "mv", "/guarded", "/moved")
+        self.refused(1, "--accept-rights", "cp", "-r", "/guarded", "/copied")
         own.ok("acl", "set", "/moved/key", "alice=admin")
         own.ok("mv", "/guarded", "/moved")
 
@@ -269,12 +269,12 @@ class Seeing(Case):
         writes = [own.json("put", "/past", value) for value in "ab"]
         own.ok("lock", "/past", "--", "true")
         own.ok("rm", "/past")
-        events = own.json("history", "/past")["events"]
+        events = own.json("history", "--events", "/past")["events"]
         self.assertEqual([e["event"] for e in events],
                          ["created", "content", "lock-held", "lock-free", "deleted"])
         self.assertEqual([(e["revision"], e["time_ms"]) for e in events[:2]],
                          [(w["content_generation"], w["modified_ms"]) for w in writes])
-        self.assertRegex(own.ok(input="history -n 1 past\n"), r"PATH\n\d+ +\S+Z +deleted +/past\n$")
+        self.assertRegex(own.ok(input="history --events -n 1 past\n"), r"PATH\n\d+ +\S+Z +deleted +/past\n$")
         self.refused(1, "no such node", "history", "/never")
 
     def test_history_names_its_gap_and_the_last_write_before_it(self) -> None:
@@ -282,7 +282,7 @@ class Seeing(Case):
             writes = [other.json("put", "/early", value)["content_generation"] for value in "abc"]
             other.ok("import", "-", ("/" + "x" * 250) * 4,
                      input=lines({f"/{i}": b"" for i in range(4400)}))
-            history = other.json("history", "/early")
+            history = other.json("history", "--events", "/early")
         self.assertGreaterEqual(history["complete_after"], writes[2])
         self.assertEqual([e["revision"] for e in history["events"]], writes[::2])
 

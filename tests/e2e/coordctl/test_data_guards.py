@@ -3,7 +3,7 @@
 
 import json
 import pathlib
-import shlex
+import re
 import tempfile
 import unittest
 from collections.abc import Callable
@@ -66,11 +66,17 @@ class Readers(unittest.TestCase):
             for command in "cp", "mv":
                 self.cell.ok(command, "-r", top + "/from/dir", f"{top}/to/{command}")
 
-    def test_the_message_has_the_list_to_set(self):
-        self.scene("/a $b", {"/from": "shop/*=write ann=read"})
-        words = "mv", "/a $b/from/dir", "/a $b/to/dir"
-        self.cell.ok(*shlex.split(self.cell.ctl(*words).stderr.partition("first: coordctl ")[2]))
-        self.cell.ok(*words)
+    def test_the_message_names_all_gainers_and_an_option_that_changes_no_list(self):
+        for command in "cp", "mv":
+            top = f"/a ${command}"
+            self.scene(top, {"/from/dir": "tester=write", "/to": "service=read ops/*=write"})
+            words, lists = (command, "-r", top + "/from/dir", top + "/to/dir"), self.cell.ok("acl", "ls", top)
+            said = self.cell.ctl(*words).stderr
+            self.assertCountEqual(re.findall(r"(\S+) would gain", said), ["service", "ops/*"])
+            self.assertNotIn("acl set", said)
+            self.cell.ok(*words, *re.findall(r"--[a-z-]+", said))
+            self.assertEqual(self.cell.ok("get", top + "/to/dir/key"), "secret\n")
+            self.assertEqual(self.cell.ok("acl", "ls", top), lists)
 
     def test_a_user_who_cannot_see_all_admins_copies_only_below_the_same_ones(self):
         self.scene("/blind", {"": "boss=admin", "/from": "ann=write", "/mine": "ann=write"})
@@ -98,7 +104,7 @@ class Live(unittest.TestCase):
     def get(self, name):
         return own.ok("get", "-o", "raw", self.top + name)
 
-    def test_copies_lack_job_records_and_leaders_values(self):
+    def test_copies_lack_leaders_values_and_only_an_export_has_job_records(self):
         self.elect("a")
         self.elect("b", "/rewritten")
         own.ok("put", self.top + "/rewritten", "c")
@@ -106,12 +112,14 @@ class Live(unittest.TestCase):
         self.runs("2020-01-01")
         self.enterContext(own.begin("lock", self.top + "/colour")).line()
         own.ok("put", self.top + "/colour", "red")
-        for words in ("export", self.top), ("cp", "-r", self.top, "/copy"):
-            self.assertRegex(own.ctl(*words).stderr, "job records skipped: 1\n.*leaders' values skipped: 2\n")
+        self.assertEqual(own.ctl("export", self.top).stderr, "coordctl: leaders' values skipped: 2\n")
+        said = own.ctl("cp", "-r", self.top, "/copy").stderr
+        self.assertRegex(said, "job records skipped: 1\n.*leaders' values skipped: 2\n")
         for top in self.top, "/copy":
+            more = {top + "/job": self.get("/job").encode()} if top == self.top else {}
             self.assertEqual(
                 exported(top),
-                {top: b"", top + "/colour": b"red", top + "/rewritten": b"", top + "/rewritten/child": b"1"},
+                {top: b"", top + "/colour": b"red", top + "/rewritten": b"", top + "/rewritten/child": b"1"} | more,
             )
         self.assertEqual(own.ok("ls", "/copy").split(), ["colour", "rewritten"])
         saved = own.ok("export", self.top)
@@ -139,10 +147,22 @@ class Live(unittest.TestCase):
         for words in ("import", "--overwrite"), ("cp", "-r", "--overwrite", "/old", self.top):
             own.ok("put", self.top + "/colour", "blue")
             done = own.ctl(*words, input=lines)
-            self.assertRegex(done.stderr, "job records skipped: 1\n.*leaders' values skipped: 3\n")
-            self.assertEqual([self.get(name) for name in list(old)[1:]], ["now", "now", "", "red"])
+            self.assertRegex(done.stderr, "job records skipped: 1\n.*leaders' values skipped: 2\n")
+            self.assertEqual([self.get(name) for name in list(old)[1:]], ["now", "now", "former", "red"])
             self.assertEqual(self.runs("2020-01-02"), 0)
         self.assertEqual(own.ctl("mv", "--overwrite", "/old/primary", self.top + "/primary").returncode, 1)
+
+    def test_an_export_restores_a_missing_job_record_only_at_its_own_path(self):
+        self.runs("2020-01-01")
+        saved = own.ok("export", self.top)
+        own.ok("import", "-", self.top + "-moved", input=saved)
+        self.assertEqual(own.ok("ls", self.top + "-moved"), "colour\n")
+        own.ok("rm", "-r", self.top)
+        own.ok("import", input=saved)
+        self.assertEqual(own.ok("export", self.top), saved)
+        self.assertEqual((self.runs("2020-01-01"), self.runs("2020-01-02")), (0, 1))
+        own.ok("import", "--overwrite", "--delete", input=saved)
+        self.assertEqual(self.runs("2020-01-02"), 0)
 
     def test_a_locked_setting_is_imported(self):
         line = json.dumps({"path": self.top + "/colour", "content": "red"})

@@ -19,6 +19,7 @@ from support import cell, metrics, secure, small_disk
 
 # The test's own machine may really have these.
 OF_THIS_MACHINE = {"disk-space", "disk-latency"}
+DEV = ("--dev",)  # such a server needs no backups
 NO_SMALL_DISKS = small_disk.be_apart()
 
 
@@ -43,7 +44,7 @@ def starved(server):
 
 class Doctor(unittest.TestCase):
     def prepare(self, members=1):
-        self.cell = self.enterContext(contextlib.closing(cell.Cell(members)))
+        self.cell = self.enterContext(contextlib.closing(cell.Cell(members, options=DEV)))
         self.cell.init()
         return self.cell.servers
 
@@ -65,6 +66,15 @@ class Doctor(unittest.TestCase):
 
     def is_healthy(self):
         cell.until(lambda: {f["check"] for f in self.examine()[1]} <= OF_THIS_MACHINE, 20, "no finding")
+
+    def test_a_cell_on_disk_without_scheduled_backups_gets_a_remark(self):
+        server, = self.prepare()
+        server.start()
+        self.assertIn("the setting backup_dir", self.finds("backup", 0, "--strict")["remedy"])
+        self.assertEqual([f["remark"] for f in self.examine()[1] if f["check"] == "backup"], [True])
+        server.stop()
+        server.start("--backup-dir", self.cell.top + "/backups")
+        self.is_healthy()
 
     def test_zone_quota_dead_member_lost_majority_and_no_server(self):
         servers = self.prepare(3)
@@ -96,7 +106,7 @@ class Doctor(unittest.TestCase):
         servers = self.prepare(3)
         with mock.patch.dict(os.environ, COORD_FAILING_CLOCK="-90",
                              LD_PRELOAD=os.path.join(cell.HELPERS, "failing-clock.so")):
-            servers[1].start()
+            servers[1].start(*DEV)
         self.cell.start()
         self.assertRegex(self.finds("clock", 2)["cause"], r"is (89|90) s behind")
 
@@ -105,14 +115,14 @@ class Doctor(unittest.TestCase):
         fault = pathlib.Path(self.cell.top, "fault")
         with mock.patch.dict(os.environ, COORD_FAILING_DISK=str(fault),
                              LD_PRELOAD=os.path.join(cell.HELPERS, "failing-disk.so")):
-            server.start(*cell.STEADY)
+            server.start(*DEV, *cell.STEADY)
         self.cell.wait_ready()
         fault.write_text("slow")
         self.cell.ok(input="put /slow 1\n" * 8)
         self.assertRegex(self.finds("disk-latency", 1)["cause"], r"takes \d{3,} ms")
 
     def test_a_starved_leader_is_named_with_a_command_that_mends_it(self):
-        self.cell = self.enterContext(metrics.Plain(3, options=cell.STEADY))
+        self.cell = self.enterContext(metrics.Plain(3, options=DEV + cell.STEADY))
         leader = self.cell.leader()
         with starved(leader):
             found = self.finds("cpu", leader.id, "--strict")
@@ -126,7 +136,7 @@ class Doctor(unittest.TestCase):
 
     @unittest.skipIf(NO_SMALL_DISKS, NO_SMALL_DISKS)
     def test_silence_and_then_a_full_disk(self):
-        self.cell = self.enterContext(small_disk.SmallCell(64, members=1))
+        self.cell = self.enterContext(small_disk.SmallCell(64, members=1, options=DEV))
         done = self.cell.ctl("doctor")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
         small_disk.fill_up(self.cell.servers[0])
@@ -144,7 +154,7 @@ class Doctor(unittest.TestCase):
 
     def test_a_member_without_descriptors_and_a_hung_leader_are_no_network_faults(self):
         for server in self.prepare(3):
-            server.start("--lease-ms", "6000")
+            server.start(*DEV, "--lease-ms", "6000")
         self.cell.wait_ready()
         self.is_healthy()
         self.cell.ctl("step-down", "--to", "3")  # it dials both links, so no ping of a follower breaks them
@@ -184,7 +194,7 @@ class Doctor(unittest.TestCase):
         for digit, name, more in ("1", "open", ""), ("2", "dead", f",2=127.0.0.1:{cell.free_ports(1)}"):
             options += "--dir", f"{self.cell.top}/{name}"
             cell.Server(1, server.port, options[-1]).init(digit * 32, f"1={server.address}{more}", name)
-        server.start("--tls", "allow", "--default-cell", "test", *operator, *options)
+        server.start(*DEV, "--tls", "allow", "--default-cell", "test", *operator, *options)
         server.wait_started()
         operator += "--cell", "test"
         self.assertIn("cell dead", self.finds("cells", 0, *operator)["cause"])
@@ -210,7 +220,7 @@ class Doctor(unittest.TestCase):
         alice = "--tls-dir", str(certs.user("alice"))
         certs.age("member-1", 5)
         certs.install(1, server.directory)
-        server.start(*secure.REQUIRE)
+        server.start(*DEV, *secure.REQUIRE)
         server.wait_started()
         self.assertIn("cert renew DIR member-1", self.finds("certificate", 1, *alice)["remedy"])
         certs.ok("renew", "member-1", "--days", "7")  # short, but new

@@ -3,8 +3,9 @@
 
 import os
 import signal
+import sys
 
-from support import cell, health
+from support import cell, health, manual
 from support.health import QUICK
 
 PATH = "/leader"
@@ -48,6 +49,16 @@ class ElectCheck(health.Case):
         (self.folder / "empty").unlink()
         self.lines("pid")
 
+    def test_a_candidate_resigns_at_the_first_failure_after_its_election(self):
+        first = self.occupy()
+        candidate = self.elect("--check-interval", "1h", "--check", "test ! -e empty", *JOB)
+        self.cell.wait_in_line(PATH, 1)
+        (self.folder / "empty").touch()
+        first.signal(signal.SIGTERM)
+        self.await_message(candidate, "unhealthy")
+        cell.until(lambda: self.cell.lock(PATH) is None, 10, "it has given the lock back")
+        self.assertFalse((self.folder / "pid").exists())
+
     def test_only_a_leaders_check_has_the_token(self):
         first = self.occupy()
         job = ("--", "sh", "-c", "echo $COORD_LOCK_TOKEN >token; exec sleep 1000")
@@ -70,6 +81,7 @@ class ElectCheck(health.Case):
         self.assertEqual((leader.wait(), successor.wait()), (77, 0))
         self.assertTrue((self.folder / "term").exists())
         self.assertIn("resigned, because the check kept failing", leader.complained())
+        self.assertNotIn("--start-period", leader.complained())
 
     def test_a_leader_has_time_to_start(self):
         check = '[ -z "$COORD_LOCK_TOKEN" ] || { echo run >>runs; false; }'
@@ -78,7 +90,8 @@ class ElectCheck(health.Case):
         leader.signal(signal.SIGTERM)
         self.assertEqual(leader.wait(), 143)
         for job in (JOB, ()):
-            self.assertEqual(self.elect(*QUICK, "--start-period", "200ms", "--check", check, *job).wait(), 77)
+            leader = self.elect(*QUICK, "--start-period", "200ms", "--check", check, *job)
+            self.assertEqual((leader.wait(), "a longer --start-period" in leader.complained()), (77, True))
             self.assertIsNone(self.cell.lock(PATH))
 
     def test_a_job_that_was_told_to_end_keeps_its_time(self):
@@ -87,6 +100,17 @@ class ElectCheck(health.Case):
         self.lines("up")
         leader.signal(signal.SIGTERM)
         self.assertEqual(leader.wait(), 3)
+
+    def test_the_check_of_the_guide(self):
+        (block,) = manual.blocks("use/services.md", "Health checks")
+        port = cell.free_ports(1)
+        check = block.text.strip().removeprefix("ELECT_CHECK=").replace("8080", str(port))
+        (self.folder / "health").touch()
+        server = sys.executable, "-m", "http.server", "--bind", "127.0.0.1", str(port)
+        leader = self.elect(*QUICK, "--check", check, "--", *server, no_proxy="127.0.0.1")
+        cell.until(lambda: leader.complained().count('/health HTTP/1.1" 200') > 1, 30, "the check passes")
+        (self.folder / "health").unlink()
+        self.assertEqual(leader.wait(), 77)
 
     def test_a_revoked_leader_exits_with_76(self):
         leader = self.elect("--check", "true", *JOB)

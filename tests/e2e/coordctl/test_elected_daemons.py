@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""nginx and `pg_ctl start` put themselves into the background. Under an election they fail over, and never run twice."""
+"""nginx and PostgreSQL, kept in the foreground as the changelog says, fail over under an election, and never run twice."""
 
 import os
 import pathlib
@@ -46,19 +46,20 @@ class ElectedDaemons(unittest.TestCase):
             )
             return self.enterContext(self.cell.begin(*words))
 
+        candidates = []
+
         def await_service(candidate):
+            candidates.append(candidate)
             cell.until(
-                lambda: "leading while" in candidate.complained() or candidate.process.poll() is not None,
-                60,
-                "it has started",
+                lambda: starts.exists() and starts.read_text().count("start") == len(candidates), 60, "it has started"
             )
-            self.assertIsNone(candidate.process.poll(), candidate.complained())
 
             def answers():
                 with socket.socket(socket.AF_UNIX) as client:
                     return client.connect_ex(str(address)) == 0
 
             cell.until(answers, 30, "the service answers")
+            self.assertIsNone(candidate.process.poll(), candidate.complained())
 
         def kill_service(_):
             os.kill(int(pid_file.read_text().split()[0]), signal.SIGKILL)
@@ -66,7 +67,7 @@ class ElectedDaemons(unittest.TestCase):
         faults = [
             (lambda leader: leader.signal(signal.SIGKILL), -signal.SIGKILL),
             (lambda _: self.cell.ok("resign", "/service"), 76),
-            *cell.sized([], [(kill_service, 137), (lambda leader: leader.signal(signal.SIGTERM), 143), (self.cut, 76)]),
+            *cell.sized([], [(kill_service, 137), (lambda leader: leader.signal(signal.SIGTERM), 0), (self.cut, 76)]),
         ]
         await_service(leader := campaign())
         for count, (disturb, code) in enumerate(faults, 1):
@@ -91,16 +92,13 @@ class ElectedDaemons(unittest.TestCase):
         nginx = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
         # A killed nginx leaves its socket behind.
         command = ["sh", "-c", 'rm -f "$0"; exec "$@"', str(top / "socket"), nginx, "-p", str(top), "-c", "nginx.conf"]
-        self.check(command, top / "nginx.pid", top / "socket")
+        self.check([*command, "-g", "daemon off;"], top / "nginx.pid", top / "socket")
 
     @cell.full_only
-    def test_pg_ctl_start(self):
+    def test_postgres(self):
         server, _ = postgres.prepare(self)
-        at = next(i for i, word in enumerate(server) if word.endswith("/postgres"))
         top = pathlib.Path(server[server.index("-k") + 1])
-        pg_ctl = server[at].removesuffix("postgres") + "pg_ctl"
-        command = [*server[:at], pg_ctl, "start", "-D", "data", "-l", "log", "-o", f"-k {top} -h '' -F"]
-        self.check(command, top / "data/postmaster.pid", top / ".s.PGSQL.5432")
+        self.check(server, top / "data/postmaster.pid", top / ".s.PGSQL.5432")
 
 
 if __name__ == "__main__":

@@ -22,10 +22,11 @@ class Messages(unittest.TestCase):
             return len(self.cell.ok("ls", "-o", "raw", "/tree").splitlines())
 
         self.cell.ok(input="".join(f"mkdir -p /tree/{number:03}\n" for number in range(150)))
-        self.cell.ok("lock", "--keep=1h", "/tree/140")
-        done = self.cell.ctl("rm", "-r", "/tree")
+        self.cell.ok("acl", "set", "/tree/140", "anyone=read")
+        stranger = f"--endpoints=[::ffff:127.0.0.1]:{self.cell.servers[0].port}"  # no operator
+        done = self.cell.ctl(stranger, "rm", "-r", "/tree")
         self.assertIn(f"has already deleted {150 - count()} nodes", done.stderr)
-        again = self.cell.ctl("rm", "-r", "/tree/140")
+        again = self.cell.ctl(stranger, "rm", "-r", "/tree/140")
         self.assertEqual((again.returncode, "already deleted" in again.stderr), (done.returncode, False))
 
     def test_a_failed_wait_says_that_the_lock_is_already_taken(self):

@@ -12,11 +12,13 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 
 from exports import exported, own
 from support import batches, cell, outside
+from support.foreign_exports import etcd
 
 SYNC = "--overwrite", "--delete"
 NAMES = ["a", "a b", "a ", " a", "a.b", "-r", "--", "...", ".hidden", ".gitignore", "é", "e\u0301", "😀", "*", "$(x)"]
@@ -78,17 +80,40 @@ class Files(Case):
         os.symlink("d/e", folder + "/link")
         own.ok("import", folder + "/", self.top)
         self.assertEqual(
-            self.nodes(), {"": b"", "/d": b"own", "/d/e": b"", "/d/e/f": b"1", "/link": b"", "/link/f": b"1"}
+            self.nodes(), {"": b"", "/d": b"own\n", "/d/e": b"", "/d/e/f": b"1", "/link": b"", "/link/f": b"1"}
         )
 
-    def test_only_a_text_file_of_one_line_loses_its_line_break(self):
-        cut = {"lf": b"a\n", "crlf": b"a\r\n", "blank": b"\n", "full": b"x" * 262144 + b"\n"}
+    def test_files_are_exact_and_trim_cuts_only_a_text_of_one_line(self):
+        cut = {"lf": b"a\n", "crlf": b"a\r\n", "blank": b"\n"}
         exact = {"two": b"a\nb\n", "open": b"a\nb", "gap": b"a\n\n", "nul": b"\0\n", "latin": b"\xe9\n", "empty": b""}
         own.ok("import", self.folder(cut | exact), self.top)
+        self.assertEqual(self.nodes(), {"": b""} | {"/" + name: value for name, value in (cut | exact).items()})
+        cut["full"] = b"x" * 262144 + b"\n"
+        folder = self.folder(cut | exact)
+        own.ok("import", "--trim", "--overwrite", folder, self.top)
         wanted = {name: value.rstrip() for name, value in cut.items()} | exact
         self.assertTrue(self.nodes() == {"": b""} | {"/" + name: value for name, value in wanted.items()})
-        own.ok("import", "--bytes", "--overwrite", self.folder({"lf": b"a\n"}), self.top)
-        self.assertEqual(self.nodes()["/lf"], b"a\n")
+        own.ok("diff", "--trim", self.top, folder)
+
+    def test_gitkeep_is_skipped_and_its_directory_stays(self):
+        own.ok("import", self.folder({"list/a": b"1", "emptied/b": b"2"}), self.top)
+        own.ok("put", self.top + "/list/.gitkeep", "")
+        folder = self.folder({"list/a": b"1", "list/.gitkeep": b"", "emptied/.gitkeep": b"", "new/.gitkeep": b"note"})
+        own.ok("import", *SYNC, folder, self.top)
+        self.assertEqual(self.nodes(), {"": b"", "/list": b"", "/list/a": b"1", "/emptied": b"", "/new": b""})
+
+    def test_the_stand_ins_of_git_crypt_and_lfs_need_bytes(self):
+        own.ok("put", "-p", self.top + "/d/file", "in use")
+        pointer = b"version https://git-lfs.github.com/spec/v1\noid sha256:" + b"0" * 64 + b"\nsize 12\n"
+        for cause, content in ("git-crypt", b"\0GITCRYPT\0" + bytes(range(20))), ("LFS", pointer):
+            for name, path in ("d/file", "/d/file"), ("d/.coordctl-value", "/d"):
+                folder = self.folder({name: content, "a": b"1"})
+                for options in SYNC, ("--trim", *SYNC):
+                    self.refused(2, cause, *options, folder, self.top)
+                self.refused(2, "--bytes", *SYNC, folder, self.top)
+                own.ok("import", "--bytes", "--overwrite", folder, self.top)
+                self.assertEqual(self.nodes()[path], content)
+        own.ok("import", *SYNC, self.folder({"about": b"See " + pointer}), self.top)
 
     def test_a_bad_file_prevents_all_writes(self):
         own.ok("put", self.top, "")
@@ -127,13 +152,13 @@ class Files(Case):
         before = self.events()
         for seed in range(cell.sized(12, 300)):
             with self.subTest(seed=seed):
-                files, out = random_tree(random.Random(seed)), self.scratch / str(seed)
+                files, out = random_tree(random.Random(f"{cell.SEED} {seed}")), self.scratch / str(seed)
                 folder = self.folder(files)
-                own.ok("import", "--bytes", *SYNC, folder, path)
+                own.ok("import", *SYNC, folder, path)
                 own.ok("watch", "--once", "--render", str(out), "-r", path)
                 self.assertEqual(files_of(out), files)
-                own.ok("diff", "--bytes", path, folder)
-                self.assertEqual(own.json("import", "--bytes", "--delete", str(out), path)["transactions"], 0)
+                own.ok("diff", path, folder)
+                self.assertEqual(own.json("import", "--delete", str(out), path)["transactions"], 0)
                 others = [e for e in self.events() if not (e["path"] + "/").startswith(path + "/")]
                 self.assertEqual([e for e in others if e not in before], [])
 
@@ -149,7 +174,7 @@ class Changes(Case):
         changes = [("update", "/d"), ("create", "/new"), ("update", "/port"), ("delete", "/old/a"), ("delete", "/old")]
         lines = own.ok("import", "--dry-run", *SYNC, new, self.top).splitlines()
         self.assertEqual(lines[:-1], [f"{verb}  {self.top}{path}" for verb, path in changes])
-        self.assertRegex(own.ctl("diff", self.top, new).stdout, r"\n-80\n.*\n\+81\n")
+        self.assertRegex(own.ctl("diff", self.top, new).stdout, r"\n-80\n\+81\n")
         shown = json.loads(own.ctl("diff", "--json", self.top, new).stdout)["changes"]
         self.assertCountEqual([c["path"] for c in shown], [self.top + path for _, path in changes])
         self.assertEqual(self.events(), before)
@@ -216,6 +241,75 @@ class Changes(Case):
         self.refused(2, "ends with a slash", *SYNC, self.folder({"a": b"1"}), "/ls/local/")
         own.ok("import", "--delete", input=saved)
         self.assertEqual(self.nodes(), {"": b"", "/a": b"1"})
+
+    def test_delete_refuses_the_root(self):
+        own.ok("put", "-p", self.top + "/a", "1")
+        folder, keys = self.folder({"port": b"80"}), etcd({"one/a": "1", "two/b": "2"})
+        for root in "/", "/ls/local":
+            self.refused(2, "--delete", *SYNC, folder, root)
+            self.refused(2, "--delete", *SYNC, "-", root, input='{"path":"/x","content":"1"}')
+        self.refused(2, "--delete", *SYNC, "--prefix", "/", input=keys)
+        own.ok("import", *SYNC, "--prefix", "/", "-", self.top, input=keys)
+
+    def test_an_empty_directory_loses_no_children_without_gitkeep(self):
+        own.ok("import", self.folder({"port": b"80", "a/db/host": b"h"}), self.top)
+        folder = pathlib.Path(self.folder({"port": b"81"}))
+        (folder / "a/db").mkdir(parents=True)
+        (folder / "never-filled").mkdir()
+        for words in SYNC, ("--dry-run", *SYNC):
+            self.refused(1, "/a/db", *words, str(folder), self.top)
+        self.refused(1, ".gitkeep", *SYNC, str(folder), self.top)
+        own.ok("import", "--overwrite", str(folder), self.top)
+        (folder / "a/db/.gitkeep").touch()
+        own.ok("import", *SYNC, str(folder), self.top)
+        self.assertEqual(set(self.nodes()), {"", "/port", "/a", "/a/db", "/never-filled"})
+
+    def test_delete_refuses_a_filtered_answer_of_etcd(self):
+        own.ok("put", "-p", self.top + "/old", "1")
+        whole, filtered = etcd({"app/a": "1"}), etcd({"app/b": "2"}, count=2)
+        words = "--prefix", "app/", "-", self.top
+        for given in filtered, whole + filtered, filtered + whole:
+            self.refused(2, "count", *SYNC, *words, input=given)
+        own.ok("import", *words, input=filtered)
+        own.ok("import", *SYNC, *words, input=whole)
+        self.assertEqual(self.nodes(), {"": b"", "/a": b"1"})
+
+    def test_a_past_election_is_an_ordinary_node_and_diff_names_a_present_one(self):
+        own.ok("mkdir", self.top)
+        own.ok("mkdir", self.top + "/past")
+        own.ok("elect", self.top + "/past", "--value", "a", "--", "true")
+        self.enterContext(own.begin("elect", self.top + "/present", "--value", "me")).line()
+        folder = self.folder({"past": b"db", "present": b"db"})
+        self.assertRegex(own.ctl("diff", self.top, folder).stdout, r"/past\n(.*\n)+\+db")
+        own.ok("import", *SYNC, folder, self.top)
+        self.assertEqual([own.ok("get", self.top + name) for name in ("/past", "/present")], ["db\n", "me\n"])
+        done = own.ctl("diff", self.top, folder)
+        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        self.assertIn("leaders' values skipped: 1", done.stderr)
+
+    def test_delete_succeeds_beside_short_locks(self):
+        """The locks are on transient nodes, and on permanent ones that the import wants to delete."""
+        own.ok("mkdir", "-p", self.top + "/locks")
+        ends = threading.Event()
+
+        def lock(name):
+            while not ends.is_set():
+                own.ctl("shell", input=f"lock {self.top}/{name}\nunlock {self.top}/{name}\n" * 20)
+
+        for name in "locks/a", "locks/b", "old/held":
+            locker = threading.Thread(target=lock, args=[name])
+            locker.start()
+            self.addCleanup(locker.join)
+        self.addCleanup(ends.set)
+        failures = []
+        for number in range(cell.sized(20, 100)):
+            own.ctl("mkdir", "-p", self.top + "/old/held")
+            own.ok("put", self.top + "/gone", "1")
+            done = own.ctl("import", *SYNC, self.folder({"port": b"%d" % number}), self.top)
+            nodes = own.ok("ls", self.top).split()
+            if done.returncode != 0 or "gone" in nodes or own.ok("get", self.top + "/port") != f"{number}\n":
+                failures.append(done.stderr)
+        self.assertEqual(failures, [])
 
     def test_a_hidden_node_prevents_only_the_imports_that_concern_it(self):
         stranger = f"--endpoints=[::ffff:127.0.0.1]:{own.servers[0].port}"
@@ -292,7 +386,7 @@ class Size(Case):
             self.assertEqual((answer["unchanged"], answer["transactions"]), (10051, 0))
             self.assertTrue(50 <= count <= 200, count)
         self.assertEqual(own.json("export", "--dry-run", self.top + "/0")["revision"], before)
-        answer, count = self.requests("import", "--bytes", *SYNC, folder, self.top)
+        answer, count = self.requests("import", "--trim", *SYNC, folder, self.top)
         cell.measured("requests of an import that changes every file", count)
         self.assertEqual(answer["updated"], 10000)
         self.assertTrue(answer["transactions"] <= count <= 200, count)

@@ -82,6 +82,10 @@ class Idioms:
                 signal.pidfd_send_signal(handle, signal.SIGPIPE)  # any other signal fails the job
                 return AWAITED, holder.wait()
             code = holder.wait()
+            with contextlib.suppress(OSError):  # su stops with its child, and would stay behind
+                parent = int(pathlib.Path(f"/proc/{server}/stat").read_text().rpartition(")")[2].split()[1])
+                if pathlib.Path(f"/proc/{parent}/comm").read_text() == "su\n":
+                    stack.callback(end, os.pidfd_open(parent))
             return fate_of(server, handle), code
 
     def check(self, shell, needs_root=False):

@@ -55,6 +55,11 @@ class RoundTrips(unittest.TestCase):
             )
             self.assertEqual(offered.count("/wide/"), count)
 
+    def test_a_move_reads_its_targets_and_lists_together(self):
+        for top in "/from", "/to":
+            fill(self.cell, (f"{top}/{number}" for number in range(60)))
+        self.assertIn("61 nodes", self.run_within(45, "mv", "--overwrite", "/from", "/to"))
+
     def test_a_template_with_many_lists(self):
         own, out, template = self.cell, pathlib.Path(self.cell.top, "out"), pathlib.Path(self.cell.top, "template")
         fill(own, (f"/pools/{pool:03}/host" for pool in range(200)))

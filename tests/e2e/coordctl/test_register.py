@@ -8,13 +8,10 @@ import shutil
 import signal
 
 from support import cell, health, processes
-from support.health import LONG_LEASE, QUICK
+from support.health import HANGS, LONG_LEASE, QUICK
 
 PATH = "/services/api/one"
 SERVICE = ("--", "sh", "-c", "echo $$ >pid; exec sleep 1000")
-# Its children are in its own process group, in another one, and orphaned in another Unix session.
-HANGS = """echo stuck; sleep 1000 & echo $! >>hung; timeout 1000 sleep 1000 & echo $! >>hung
-setsid --fork sh -c 'echo $$ >>hung; exec sleep 1000'; echo $$ >>hung; wait"""
 
 
 class Register(health.Case):
@@ -57,6 +54,29 @@ class Register(health.Case):
         cell.stays(lambda: cell.is_alive(int(pid)) and not (self.folder / "found").exists(), 0.5, "CMD has no signal")
         running.signal(signal.SIGINT)
         self.assertEqual((running.wait(), self.lines("found")), (7, ["1"]))
+
+    def test_quit_is_drained_like_term(self):
+        script = f"trap 'coordctl get {PATH}; echo $? >found; exit 7' QUIT; echo >up; ulimit -c 0; while :; do sleep 0.05; done"
+        running = self.registered(*LONG_LEASE, "--drain", "0s", "--", "sh", "-c", script)
+        self.lines("up")
+        running.signal(signal.SIGQUIT)
+        self.assertEqual((running.wait(), self.lines("found")), (7, ["1"]))
+
+    def test_the_backend_behind_a_start_script_gets_one_term_and_is_awaited(self):
+        backend = "trap 'echo term >>said' TERM; echo >up; until [ -e go ]; do sleep 0.05; done"
+        running = self.registered("--drain", "0s", "--", "sh", "-c", 'sh -c "$0"; echo returned', backend)
+        self.lines("up")
+        running.signal(signal.SIGTERM)
+        self.lines("said")
+        cell.stays(lambda: running.process.poll() is None, 0.5, "coordctl waits")
+        (self.folder / "go").touch()
+        self.assertEqual((running.wait(), self.lines("said")), (143, ["term"]))
+
+    def test_a_background_process_that_ignores_int_gets_term(self):
+        running = self.registered("--drain", "0s", "--", "sh", "-c", "sleep 1000 & echo $! >pid; wait")
+        (pid,) = self.lines("pid")
+        running.signal(signal.SIGINT)
+        self.assertEqual((running.wait(), cell.is_alive(int(pid))), (130, False))
 
     def test_on_a_terminal_the_command_reads_and_ctrl_c_keeps_the_order(self):
         keyboard, terminal = os.openpty()
@@ -200,6 +220,19 @@ class Register(health.Case):
         self.await_value(PATH, "here")
         self.assertTrue(cell.is_alive(int(self.lines("pid")[0])))
         cell.until(lambda: "resync" in watch.said() and watch.lines()[-1].endswith("here"), 10, "the watch goes on")
+
+    def test_it_says_once_that_its_cell_was_replaced(self):
+        running = self.registered("--ttl", "2s", *SERVICE)
+        (server,) = self.cell.servers
+        server.kill()
+        shutil.rmtree(server.directory)
+        self.cell.cell_id = "f" * 32
+        self.cell.init()
+        self.cell.start()
+        cell.until(lambda: "not registered" in running.complained(), 30, "it names the cause")
+        self.assertRegex(running.complained(), "not registered: .*cell")
+        cell.stays(lambda: running.complained().count("not registered") == 1, 1, "it says so once")
+        self.assertTrue(cell.is_alive(int(self.lines("pid")[0])))
 
     def test_the_command_starts_and_stops_without_a_cell(self):
         self.cell.kill_all()

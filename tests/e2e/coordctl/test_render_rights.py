@@ -188,6 +188,21 @@ class Rights(unittest.TestCase):
                 running.signal(signal.SIGTERM)
                 self.assertEqual(running.wait(), 0)
 
+    @unittest.skipIf(NO_ROOT, "needs root")
+    def test_no_check_starts_while_too_many_earlier_ones_cannot_be_killed(self):
+        (self.top / "pids").touch()
+        check = ("setpriv --reuid 65534 sh -c 'echo $$; exec sleep 999' >>pids & "
+                 "until grep -qx $! pids; do sleep 0.01; done")
+        self.addCleanup(self.end_strays)
+        put("/strays", a="0")
+        with cell.Running(["setpriv", "--bounding-set=-kill", "--inh-caps=-kill", cell.COORDCTL, "watch", "--render=out",
+                           "/strays/a", "--settle=0", "--check", check], env=own.environment(), cwd=self.top) as running:
+            for count in range(1, 9):
+                running.line(count - 1, WAIT_S)
+                put("/strays", a=str(count))
+            cell.until(lambda: "8 earlier ones" in running.complained(), WAIT_S, "the refusal")
+            self.assertEqual(self.out.read_text(), "7")
+
 
 if __name__ == "__main__":
     cell.main()

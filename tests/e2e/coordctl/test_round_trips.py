@@ -6,9 +6,10 @@ import unittest
 
 from support import batches, cell, metrics, secure
 
-# Connecting takes one round trip, and each batch another. The first asks for the cell's status. A lock then opens a session,
-# looks the node up while it acquires it, and releases it while it closes the session.
-COMMANDS = {"get /ready": (1, 1), "lock /job -- true": (1, 1, 2, 2), "lock --transient /a/b -- true": (1, 1, 2, 2)}
+# Connecting takes one round trip, and each batch another. The first asks for the cell's status, and carries a get. A lock
+# then opens a session, looks the node up while it acquires it, and releases it while it closes the session.
+COMMANDS = {"get /ready": (2,), "get --quorum /ls/test/ready": (2,), "stat /ready": (2,),
+            "lock /job -- true": (1, 1, 2, 2), "lock --transient /a/b -- true": (1, 1, 2, 2)}
 TLS_HEAD_BYTES, TLS_HANDSHAKE, TLS_ENCRYPTED = 5, 22, 23
 
 

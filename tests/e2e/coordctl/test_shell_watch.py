@@ -220,8 +220,9 @@ class ShellWatch(unittest.TestCase):
 
     def test_nothing_of_ours_is_open_in_the_command(self):
         self.cell.ok("put", "/fds", "1")
-        running = self.begin("/fds", "--exec", "ls -l /proc/self/fd; exit 1")
-        running.wait()
+        running = self.begin("/fds", "--exec", "ls -l /proc/self/fd; exit 3")
+        self.assertEqual(running.wait(), 3)
+        self.assertIn(" 0 -> /memfd:value", running.said())
         for word in ("socket", "eventfd", "eventpoll"):
             self.assertNotIn(word, running.said())
 

@@ -55,6 +55,14 @@ class SlowLink(unittest.TestCase):
                 done = own.json("import", "--deadline", "6s", input=given, seconds=cell.deadline(120))
                 self.assertEqual(done[count], 3072)
 
+    def test_one_message_may_outlast_the_deadline_while_it_advances(self):
+        """The answer also outlasts the 5 s that a server gives a client that does not read."""
+        given = lines({f"/app/{number}": "x" * 34_000 for number in range(30)})
+        with NarrowCell(1, options=cell.STEADY) as own:
+            own.narrow(130_000, 10)
+            self.assertEqual(own.json("import", "--deadline", "3s", input=given)["transactions"], 1)
+            self.assertEqual(own.ok("export", "--deadline", "3s", "/app").count("\n"), 31)
+
 
 class Bytes(unittest.TestCase):
     """What a command transfers, which on a slow link is its time."""

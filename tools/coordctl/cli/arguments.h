@@ -76,7 +76,8 @@ struct arguments {
     int64_t deadline_ms;
     int64_t ttl_ms;
     enum output_format format;
-    bool has_deadline; /* the user gave --deadline */
+    bool has_endpoints; /* the user gave --endpoints */
+    bool has_deadline;  /* the user gave --deadline */
     bool help;
     bool version;
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "libcoord/src/api/cause.h"
+#include "libcoord/src/io/first_get.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/reader.h"
@@ -182,8 +183,6 @@ int cell_refused_with(const struct cell *cell, const char *subject, coord_error 
                       const char *detail)
 {
     int code = cell_exit_code(error);
-    if (strcmp(detail, "sequencer: the lock that it names is no longer held") == 0)
-        detail = ""; /* the text of the error says the same */
     if (error == COORD_ERR_PERMISSION && strstr(detail, coord_error_text(error)) == NULL)
         text_message("%s%s%s: %s", subject, subject[0] != '\0' ? ": " : "", coord_error_text(error),
                      detail);
@@ -222,11 +221,12 @@ static coord_error open_client(struct cell *cell, int64_t connect_ms)
     options.connect_timeout_ms = connect_ms;
     options.cell = cell->name;
     options.flags = cell->is_short_lived ? COORD_CLIENT_SHORT_LIVED : 0;
-    coord_error error = coord_client_open(cell->endpoints, &options, &cell->client);
+    coord_error error =
+        client_open_to_get(cell->endpoints, &options, cell->first_get, &cell->client);
     if (error == COORD_ERR_UNAVAILABLE && connect_ms < cell->deadline_ms &&
         (detail_cause() & CAUSE_NO_ANSWER) != 0) { /* it may be far away */
         options.connect_timeout_ms = cell->deadline_ms - connect_ms;
-        error = coord_client_open(cell->endpoints, &options, &cell->client);
+        error = client_open_to_get(cell->endpoints, &options, cell->first_get, &cell->client);
     }
     if (error == COORD_OK)
         expiry_warn_of_own();
@@ -395,6 +395,15 @@ int cell_need_second(struct cell *cell, const char *path, struct cell *other, st
 int cell_need_reader(struct cell *cell)
 {
     return need_session(cell, NEED_READER, EXIT_NOT_ACQUIRED);
+}
+
+int cell_need_reader_to_get(struct cell *cell, const char *path, coord_freshness freshness)
+{
+    const struct first_get get = {paths_inside(path), freshness};
+    cell->first_get = &get;
+    int code = cell_need_reader(cell);
+    cell->first_get = NULL;
+    return code;
 }
 
 int cell_need_session_or_none(struct cell *cell)

@@ -15,12 +15,13 @@ struct cell {
     char name[PATHS_CELL_NAME_BYTES]; /* of this one; likewise */
     int64_t deadline_ms;
     int64_t ttl_ms;
-    coord_client *client;   /* owned; NULL until needed */
-    coord_session *session; /* owned; NULL until needed */
-    bool in_shell;          /* the session outlives the command */
-    bool is_short_lived;    /* the client is opened with COORD_CLIENT_SHORT_LIVED */
-    bool is_sessionless;    /* `session` is of coord_sessionless_open */
-    bool witnessed;         /* the session is to have a witness, if the system allows it */
+    coord_client *client;              /* owned; NULL until needed */
+    coord_session *session;            /* owned; NULL until needed */
+    bool in_shell;                     /* the session outlives the command */
+    bool is_short_lived;               /* the client is opened with COORD_CLIENT_SHORT_LIVED */
+    bool is_sessionless;               /* `session` is of coord_sessionless_open */
+    const struct first_get *first_get; /* borrowed; set only within cell_need_reader_to_get */
+    bool witnessed; /* the session is to have a witness, if the system allows it */
     enum { PLAIN_UNKNOWN, PLAIN_HERE, PLAIN_ELSEWHERE } plain; /* see cell_is_default */
     char *spelled; /* owned; the last result of cell_spell */
     /* Set by the library's thread, which then wakes signals_wait. */
@@ -51,6 +52,8 @@ int cell_ask_all(struct cell *cell, coord_status **ret);
 /* For a command that only reads: cell->session is then no session in the cell, which would cost two
  * log entries. A later cell_need_session replaces it. */
 int cell_need_reader(struct cell *cell);
+/* The same, for a command whose first call is a get of `path`. A new client sends that ahead. */
+int cell_need_reader_to_get(struct cell *cell, const char *path, coord_freshness freshness);
 int cell_need_session(struct cell *cell);
 /* The same, or a handle of coord_sessionless_open if the principal may have no more sessions. */
 int cell_need_session_or_none(struct cell *cell);

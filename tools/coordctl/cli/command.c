@@ -1,8 +1,19 @@
-/* command.c - the search for a command in the topics. */
+/* command.c - finds a command in the topics, and runs it. */
 #include <stdio.h>
 #include <string.h>
 
+#include "libcoord/src/api/span.h"
 #include "tools/coordctl/cli/command.h"
+
+int command_run(const struct command *c, struct cell *cell, const struct arguments *a)
+{
+    if (!c->is_span)
+        return c->run(cell, a);
+    span_begin();
+    int code = c->run(cell, a);
+    span_end();
+    return code;
+}
 
 const struct command *command_next(const struct command *c)
 {

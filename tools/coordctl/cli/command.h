@@ -19,6 +19,7 @@ enum exit_code {
     EXIT_NOT_ACQUIRED = 75, /* the lock or leadership was not to be had */
     EXIT_LOST = 76,         /* it was lost while we ran */
     EXIT_UNHEALTHY = 77,    /* elect: the leader has resigned, because its check kept failing */
+    EXIT_TIME_LIMIT = 124,  /* lock --time-limit has ended the job; as timeout(1) does */
 };
 
 /* How the shell treats a command. */
@@ -41,6 +42,7 @@ struct command {
      * they end the program at once. */
     bool holds;
     bool is_local;  /* it needs no endpoints */
+    bool is_span;   /* it waits for nobody, so all its calls are one span (api/span.h) */
     unsigned shell; /* SHELL_ flags */
     int (*run)(struct cell *cell, const struct arguments *a);
 };
@@ -56,6 +58,8 @@ struct topic {
         (title), (rows), sizeof(rows) / sizeof((rows)[0]) \
     }
 extern const struct topic *const topics[]; /* ends with NULL */
+
+int command_run(const struct command *c, struct cell *cell, const struct arguments *a);
 
 /* Iterates over the commands of all topics, from NULL to NULL. */
 const struct command *command_next(const struct command *c);

@@ -1,46 +1,49 @@
 /* commits.c - see commits.h. */
 #include "tools/coordctl/cli/commits.h"
 
-#include <semaphore.h>
-
 #include "libcoord/base/check.h"
-#include "tools/coordctl/cli/signals.h"
+#include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/api/span.h"
+#include "tools/common/arrivals.h"
 
-enum {
-    GROWTH = 3,                 /* of the bytes after a quick round; a slow one halves them */
-    QUICK_MS = 500,             /* so the next round takes at most 1.5 s */
-    QUICK_OF_DEADLINE = 6,      /* and at most half a deadline */
-    DEADLINE_BYTES = 512 << 10, /* so many bytes of one transaction get a further deadline */
-};
+enum { DEADLINE_BYTES = 512 << 10 }; /* so many bytes of one transaction get a further deadline */
 
 struct answer {
-    sem_t *arrived;
+    struct arrivals *arrived;
     coord_error error;
 };
 
+void commits_init(struct commits *c, int64_t deadline_ms)
+{
+    *c = (struct commits){.deadline_ms = deadline_ms};
+    flight_init(&c->flight, COMMITS_MAX, 0, deadline_ms);
+}
+
 bool commits_have_room(const struct commits *c, size_t bytes)
 {
-    return c->count == 0 || (c->count < COMMITS_MAX && c->bytes + bytes <= c->bytes_max);
+    return flight_has_room(&c->flight, bytes) &&
+           (c->count == 0 || c->flight.bytes + bytes <= COMMITS_BYTES_MAX);
 }
 
 void commits_add(struct commits *c, coord_txn *txn, size_t parts_count, size_t bytes)
 {
     CHECK(commits_have_room(c, bytes));
-    c->round[c->count++] = (struct commit){txn, parts_count, bytes};
-    c->bytes += bytes;
+    struct commit *added = &c->round[c->count++];
+    *added = (struct commit){.txn = txn, .parts_count = parts_count};
+    flight_enter(&c->flight, &added->load, 1, bytes, lease_clock_ns());
 }
 
 static void on_answer(void *context, const coord_result *result)
 {
     struct answer *a = context;
     a->error = result->error;
-    sem_post(a->arrived);
+    arrivals_note(a->arrived);
 }
 
 static void commit_together(const struct commits *c, struct answer *answers)
 {
-    sem_t arrived;
-    sem_init(&arrived, 0, 0);
+    struct arrivals arrived;
+    arrivals_begin(&arrived);
     for (size_t i = 0; i < c->count; i++) {
         answers[i].arrived = &arrived;
         coord_error error =
@@ -48,29 +51,20 @@ static void commit_together(const struct commits *c, struct answer *answers)
         if (error != COORD_OK)
             on_answer(&answers[i], &(coord_result){.error = error});
     }
-    for (size_t left = c->count; left > 0;)
-        left -= sem_wait(&arrived) == 0;
-    sem_destroy(&arrived);
+    arrivals_await(&arrived, c->count);
 }
 
 /* Only a blocking call waits through a rate quota or an overload. */
 static coord_error commit_alone(struct commits *c, size_t index)
 {
     coord_txn_result *result = NULL;
-    int64_t deadline_ms = c->deadline_ms * (int64_t)(1 + c->round[index].bytes / DEADLINE_BYTES);
+    size_t deadlines_count = 1 + c->round[index].load.bytes / DEADLINE_BYTES;
+    int64_t deadline_ms = c->deadline_ms * (int64_t)deadlines_count;
     coord_error error = coord_txn_commit(c->round[index].txn, deadline_ms, &result);
     c->failure.part = result != NULL ? result->failed : 0;
     c->failure.detail = error != COORD_OK ? coord_error_detail() : "";
     coord_txn_result_free(result);
     return error;
-}
-
-static void size_next_round(struct commits *c, int64_t took_ms)
-{
-    bool is_quick = took_ms < QUICK_MS && took_ms < c->deadline_ms / QUICK_OF_DEADLINE;
-    c->bytes_max = is_quick ? GROWTH * c->bytes : c->bytes / 2;
-    if (c->bytes_max > COMMITS_BYTES_MAX)
-        c->bytes_max = COMMITS_BYTES_MAX;
 }
 
 static bool is_refusal(coord_error error)
@@ -83,16 +77,17 @@ static bool is_refusal(coord_error error)
 coord_error commits_run(struct commits *c)
 {
     struct answer answers[COMMITS_MAX] = {{0}};
-    int64_t began_ms = signals_now_ms();
     coord_error first = COORD_OK;
     c->failure.part = 0;
     c->failure.detail = "";
+    span_begin();
     if (c->count > 1)
         commit_together(c, answers);
     for (size_t i = 0; i < c->count; i++) {
         coord_error error = answers[i].error;
         if (first == COORD_OK && (c->count == 1 || is_refusal(error)))
             error = commit_alone(c, i);
+        c->round[i].is_done = error == COORD_OK;
         if (error == COORD_OK) {
             c->done_count++;
             c->done_parts_count += c->round[i].parts_count;
@@ -101,8 +96,9 @@ coord_error commits_run(struct commits *c)
             c->failure.index = i;
         }
         coord_txn_free(c->round[i].txn);
+        flight_leave(&c->flight, &c->round[i].load, error == COORD_OK, lease_clock_ns());
     }
-    size_next_round(c, signals_now_ms() - began_ms);
-    c->count = c->bytes = 0;
+    span_end();
+    c->count = 0;
     return first;
 }

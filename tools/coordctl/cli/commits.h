@@ -2,16 +2,16 @@
  *
  * A session's writes take effect in order, so a transaction need not wait for the answer to the one
  * before it. The first round has one transaction, so an early refusal stops the caller at once. The
- * bytes of a round grow only while rounds are quick, because on a slow link the last transaction
- * and the session's renewals wait behind all of them. */
+ * size of later rounds follows the speed of the link (flight.h). */
 #ifndef COORDCTL_CLI_COMMITS_H
 #define COORDCTL_CLI_COMMITS_H
 
 #include <coord/coord.h>
 
+#include "tools/common/flight.h"
+
 enum { COMMITS_MAX = 16, COMMITS_BYTES_MAX = 2 << 20 }; /* of a round with several */
 
-/* Set deadline_ms, and zero the rest. */
 struct commits {
     int64_t deadline_ms; /* of each transaction; a large one gets several */
     size_t done_count, done_parts_count;
@@ -23,11 +23,16 @@ struct commits {
 
     struct commit {
         coord_txn *txn; /* owned */
-        size_t parts_count, bytes;
+        size_t parts_count;
+        struct flight_load load;
+        bool is_done; /* a result of commits_run */
     } round[COMMITS_MAX];
-    size_t count, bytes, bytes_max;
+    size_t count;
+    struct flight flight;
 };
 
+/* The struct must not move afterwards. */
+void commits_init(struct commits *c, int64_t deadline_ms);
 /* `bytes` are those of a transaction's paths and contents. An empty round has room for any. */
 bool commits_have_room(const struct commits *c, size_t bytes);
 /* Takes the transaction into the round. */

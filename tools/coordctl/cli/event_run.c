@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "libcoord/src/guard/process.h"
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
+#include "tools/coordctl/cli/check_process.h"
 #include "tools/coordctl/cli/signals.h"
 
 enum { VARIABLES_COUNT = 6, NUMBER_BYTES = 24, KILL_WAIT_MS = 1000 };
@@ -74,35 +74,6 @@ static int input_of(const struct event_words *e)
     return fd;
 }
 
-static int spawn(pid_t *ret, const char *command, const struct event_words *e, int input,
-                 char **environment)
-{
-    char shell[] = "sh", dash_c[] = "-c";
-    char *text = memory_join(command, "", "");
-    char *first = e->file != NULL ? memory_join(e->file, "", "") : NULL;
-    char *const argv[] = {shell, dash_c, text, shell, first, NULL};
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    sigemptyset(&none);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    if (e->prints_to_stderr)
-        posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK |
-                                              POSIX_SPAWN_SETSIGDEF);
-    posix_spawnattr_setpgroup(&attributes, 0);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    signals_set_spawn_defaults(&attributes);
-    int error = posix_spawn(ret, "/bin/sh", &actions, &attributes, argv, environment);
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&actions);
-    free(text);
-    free(first);
-    return error;
-}
-
 static int abandon(pid_t pid, struct event_strays *strays)
 {
     text_message("CMD (process %d) cannot be ended and is left running", (int)pid);
@@ -111,20 +82,23 @@ static int abandon(pid_t pid, struct event_strays *strays)
     return CODE_SIGNAL + SIGKILL;
 }
 
-/* A command of another user refuses signals, and one that hangs in a file system outlives KILL. */
-static int wait_for(pid_t pid, const struct event_words *e, bool *told)
+static void say_timed_out(const struct event_words *e)
 {
-    int status;
+    text_message("CMD did not finish within %" PRId64 " ms and is killed", e->timeout_ms);
+}
+
+/* A command of another user refuses signals, and one that hangs in a file system outlives KILL. */
+static int wait_for(struct run *r, const struct event_words *e, bool *told)
+{
     bool is_killed = false, has_end = e->timeout_ms > 0;
     int64_t end_ms = signals_now_ms() + e->timeout_ms;
-    while (waitpid(pid, &status, WNOHANG) == 0) {
-        child_reap_others(pid);
+    while (!run_has_ended(r)) {
         int64_t left_ms = end_ms - signals_now_ms();
         if (has_end && left_ms <= 0) {
             if (is_killed)
-                return abandon(pid, e->strays);
-            text_message("CMD did not finish within %" PRId64 " ms and is killed", e->timeout_ms);
-            kill(-pid, SIGKILL);
+                return abandon(r->pid, e->strays);
+            say_timed_out(e);
+            run_signal(r, SIGKILL, false);
             is_killed = true;
             left_ms = KILL_WAIT_MS;
             end_ms = signals_now_ms() + left_ms;
@@ -132,13 +106,52 @@ static int wait_for(pid_t pid, const struct event_words *e, bool *told)
         int taken = signals_wait_to_forward(has_end ? left_ms : -1);
         *told = *told || signals_is_end(taken);
         if (taken != 0)
-            kill(-pid, taken);
-        if (signals_is_end(taken)) /* a command that reads the terminal is stopped */
-            kill(-pid, SIGCONT);
-        if (signals_is_end(taken) && kill(pid, 0) != 0)
-            return abandon(pid, e->strays);
+            run_signal(r, taken, signals_is_end(taken));
+        if (signals_is_end(taken) && kill(r->pid, 0) != 0)
+            return abandon(r->pid, e->strays);
     }
-    return child_code(status);
+    (void)run_reap();
+    return r->code;
+}
+
+static int run_command(const char *command, const struct event_words *e, struct run_plan plan,
+                       bool *told)
+{
+    char shell[] = "sh", dash_c[] = "-c";
+    char *text = memory_join(command, "", "");
+    char *first = e->file != NULL ? memory_join(e->file, "", "") : NULL;
+    char *const argv[] = {shell, dash_c, text, shell, first, NULL};
+    struct run r;
+    plan.program = "/bin/sh";
+    plan.argv = argv;
+    int error = run_start(&r, &plan);
+    free(text);
+    free(first);
+    return error == 0 ? wait_for(&r, e, told)
+                      : text_fail(CODE_NOT_EXECUTABLE, "/bin/sh: %s", strerror(error));
+}
+
+static int run_check(const char *command, const struct event_words *e, struct run_plan plan,
+                     bool *told)
+{
+    struct check_process p;
+    struct check_result result;
+    int error = check_process_start(&p, command, e->file, plan);
+    if (error != 0)
+        return text_fail(CODE_NOT_EXECUTABLE, "coord-check: %s", strerror(error));
+    int64_t left_ms = e->timeout_ms + CHECK_LATE_MS, end_ms = signals_now_ms() + left_ms;
+    bool is_running = check_process_ask(&p, e->timeout_ms, false);
+    for (; is_running && !*told && left_ms > 0; left_ms = end_ms - signals_now_ms()) {
+        is_running = !signals_await_input(p.socket, left_ms);
+        *told = signals_is_end(signals_wait(0));
+    }
+    (void)check_process_take(&p, &result);
+    check_process_dismiss(&p);
+    if (result.has_timed_out)
+        say_timed_out(e);
+    if (result.has_strays)
+        (void)abandon(p.run.pid, e->strays);
+    return result.code;
 }
 
 static bool has_room(struct event_strays *strays)
@@ -146,27 +159,35 @@ static bool has_room(struct event_strays *strays)
     for (size_t i = strays->count; i-- > 0;)
         if (waitpid(strays->pids[i], NULL, WNOHANG) != 0)
             strays->pids[i] = strays->pids[--strays->count];
-    return strays->count < EVENT_STRAYS_MAX;
+    return strays->count < RUN_STRAYS_MAX;
+}
+
+static int run_for_event(const char *command, const struct event_words *e, bool is_check,
+                         bool *told)
+{
+    if (e->strays != NULL && !has_room(e->strays))
+        return text_fail(CODE_NOT_EXECUTABLE, "CMD is not started while %d earlier ones still run",
+                         RUN_STRAYS_MAX);
+    int input = input_of(e);
+    if (input < 0)
+        return text_fail(CODE_NOT_EXECUTABLE, "the input of CMD: %s", strerror(errno));
+    char **environment = environment_with(e);
+    const struct run_plan plan = {.environment = environment,
+                                  .descriptors = {input, e->prints_to_stderr ? STDERR_FILENO : 0}};
+    int code = (is_check ? run_check : run_command)(command, e, plan, told);
+    for (size_t i = 0; i < VARIABLES_COUNT; i++)
+        free(environment[i]);
+    free(environment);
+    close(input);
+    return code;
 }
 
 int event_run(const char *command, const struct event_words *event, bool *told)
 {
-    if (event->strays != NULL && !has_room(event->strays)) {
-        text_message("CMD is not started while %d earlier ones still run", EVENT_STRAYS_MAX);
-        return CODE_NOT_EXECUTABLE;
-    }
-    pid_t pid = 0;
-    int input = input_of(event);
-    char **environment = environment_with(event);
-    int error = input < 0 ? errno : spawn(&pid, command, event, input, environment);
-    for (size_t i = 0; i < VARIABLES_COUNT; i++)
-        free(environment[i]);
-    free(environment);
-    if (input >= 0)
-        close(input);
-    if (error != 0) {
-        text_message("/bin/sh: %s", strerror(error));
-        return CODE_NOT_EXECUTABLE;
-    }
-    return wait_for(pid, event, told);
+    return run_for_event(command, event, false, told);
+}
+
+int event_check(const char *command, const struct event_words *event, bool *told)
+{
+    return run_for_event(command, event, true, told);
 }

@@ -7,11 +7,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { EVENT_STRAYS_MAX = 8 };
+#include "tools/coordctl/cli/runner.h"
 
 /* Commands that could not be killed and still run. While it is full, no further one is started. */
 struct event_strays {
-    pid_t pids[EVENT_STRAYS_MAX];
+    pid_t pids[RUN_STRAYS_MAX];
     size_t count;
 };
 
@@ -32,5 +32,8 @@ struct event_words {
  * make of its end; what went wrong before that was said. A command that cannot be killed or told is
  * left running, and counts as killed. */
 int event_run(const char *command, const struct event_words *event, bool *told);
+/* The same for a --check, which needs a timeout. It runs below the process of check_process.h, so
+ * none of its descendants outlives it. It gets no signal: INT, TERM or HUP has it killed. */
+int event_check(const char *command, const struct event_words *event, bool *told);
 
 #endif

@@ -2,8 +2,7 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/cli/renew.h"
 
-#include <string.h>
-
+#include "libcoord/src/api/cause.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
@@ -21,7 +20,7 @@ int renew_session(struct cell *cell, const char *subject)
         signals_end_no_more();
         if (error == COORD_OK)
             return RENEW_WANTED;
-        if (strstr(coord_error_detail(), "wrong cell") != NULL)
+        if ((detail_cause() & CAUSE_OTHER_CELL) != 0)
             return text_fail(EXIT_LOST, "%s: the cell was replaced: %s", subject,
                              coord_error_detail());
         if (error != printed)

@@ -2,11 +2,13 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/cli/signals.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -123,6 +125,18 @@ int signals_wait_to_forward(int64_t timeout_ms)
     return is_own ? 0 : taken;
 }
 
+bool signals_await_input(int fd, int64_t timeout_ms)
+{
+    struct pollfd sources[] = {{.fd = fd, .events = POLLIN},
+                               {.fd = signalfd(-1, &held, SFD_CLOEXEC), .events = POLLIN}};
+    struct timespec timeout = {.tv_sec = (time_t)(timeout_ms / 1000),
+                               .tv_nsec = (long)(timeout_ms % 1000) * 1000000};
+    (void)ppoll(sources, 2, &timeout, NULL);
+    if (sources[1].fd >= 0)
+        close(sources[1].fd);
+    return sources[0].revents != 0;
+}
+
 static void take_default_action(int number)
 {
     sigset_t one;
@@ -140,9 +154,12 @@ void signals_note_interrupt(int code, pid_t sender)
         is_interrupted = true;
 }
 
-void signals_note_hidden_ctrl_c(void)
+void signals_note_command_end(int code, bool had_ctrl_c)
 {
-    has_hidden_ctrl_c = !has_got_int; /* else it was the one that we have forwarded */
+    if (code == CODE_SIGNAL + SIGINT)
+        has_hidden_ctrl_c = had_ctrl_c && !has_got_int; /* else we have forwarded that INT */
+    else
+        is_interrupted = false;
 }
 
 void signals_pass_on_interrupt(bool was_handled)
@@ -151,28 +168,36 @@ void signals_pass_on_interrupt(bool was_handled)
     siginfo_t info;
     sigemptyset(&key);
     sigaddset(&key, SIGINT);
-    if (signals_was_ignored(SIGINT))
+    if (was_handled || signals_was_ignored(SIGINT))
         return;
     if (holding && sigtimedwait(&key, &info, &(struct timespec){0}) == SIGINT)
         signals_note_interrupt(info.si_code, info.si_pid);
     if (has_hidden_ctrl_c)
         kill(0, SIGINT); /* it stays blocked here */
-    if ((!has_hidden_ctrl_c && !is_interrupted) || (was_handled && getpgrp() == getpid()))
+    if (!has_hidden_ctrl_c && !is_interrupted)
         return;
     ending_by_signal(SIGINT);
     pthread_sigmask(SIG_UNBLOCK, &key, NULL);
 }
 
-int signals_wait(int64_t timeout_ms)
+int signals_wait_or_quit(int64_t timeout_ms)
 {
     int taken = signals_wait_to_forward(timeout_ms);
     while (waitpid(-1, NULL, WNOHANG) > 0) /* process 1 of a container inherits orphans */
         continue;
-    if (signals_is_end(taken))
+    if (signals_is_end(taken) || taken == SIGQUIT)
         return taken;
     if (taken != 0 && taken != SIGUSR1)
         take_default_action(taken);
     return 0;
+}
+
+int signals_wait(int64_t timeout_ms)
+{
+    int taken = signals_wait_or_quit(timeout_ms);
+    if (taken == SIGQUIT)
+        take_default_action(taken);
+    return taken == SIGQUIT ? 0 : taken;
 }
 
 bool signals_end_within(int64_t ms)

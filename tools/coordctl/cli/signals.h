@@ -34,10 +34,15 @@ void signals_end_no_more(void);
 /* While no command runs. Returns INT, TERM or HUP, or 0 after a wake-up or timeout_ms (-1: no
  * timeout). Other signals have their default action, and exited children are reaped. */
 int signals_wait(int64_t timeout_ms);
+/* Like signals_wait, but it also returns QUIT, which signals_hold_for_command has blocked. */
+int signals_wait_or_quit(int64_t timeout_ms);
 /* Waits like signals_wait, but through all wake-ups. Returns whether INT, TERM or HUP has come. */
 bool signals_end_within(int64_t ms);
 /* While a command runs. Returns a signal to forward, or 0, also when a child has exited. */
 int signals_wait_to_forward(int64_t timeout_ms);
+/* Waits until `fd` is readable, a held signal is pending, or timeout_ms has passed. Returns whether
+ * `fd` is readable. It takes no signal. */
+bool signals_await_input(int fd, int64_t timeout_ms);
 
 /* End the wait of the main thread, or its next one. From any thread; does nothing
  * unless signals_hold was called. */
@@ -48,13 +53,14 @@ void signals_wake_through(int fd);
 /* Notes an INT that was taken elsewhere than in this file, by its si_code and si_pid. It is safe in
  * a signal handler. */
 void signals_note_interrupt(int code, pid_t sender);
-/* Notes a Ctrl-C that has reached only a command, because that had the terminal. */
-void signals_note_hidden_ctrl_c(void);
+/* Notes the end of a command. Unless its code is 130, it has handled each INT so far. `had_ctrl_c`
+ * tells of a Ctrl-C that was hidden from us, because the command had the terminal. */
+void signals_note_command_end(int code, bool had_ctrl_c);
 /* The last step of the program. A shell stops its script only if it has got INT itself, and its
  * child has died of it. So this passes a hidden Ctrl-C on to our process group, and dies of INT.
  * It returns if there was no INT, or if our parent has sent it and so expects an exit code.
- * `was_handled` says that a command has chosen the exit code after the INT. That code stands if we
- * lead our process group, because no script is then part of it. */
+ * `was_handled` says that a command has chosen the exit code after the INT, and that code stands.
+ */
 void signals_pass_on_interrupt(bool was_handled);
 
 /* Milliseconds of the lease clock. */

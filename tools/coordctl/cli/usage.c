@@ -50,9 +50,8 @@ void usage_print_overview(FILE *out)
     print_options(out, &arguments_global);
     fputs("\nExit codes: 0 done, 1 refused, 2 usage, 69 cell not reachable, 70 no leader reachable "
           "(status),\n"
-          "75 lock not acquired, 76 lock or leadership lost, 77 leader unhealthy; otherwise the "
-          "code of\n"
-          "the command that was run.\n"
+          "75 lock not acquired, 76 lock or leadership lost, 77 leader unhealthy, 124 time limit;\n"
+          "otherwise the code of the command that was run.\n"
           "See 'coordctl help COMMAND' for details.\n",
           out);
 }

@@ -1,13 +1,13 @@
-/* acl.c - acl set, get, ls and rm. */
+/* acl.c - acl grant, set, get, ls and rm. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/common/memory.h"
-#include "tools/common/paths.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/typed.h"
+#include "tools/coordctl/commands/acl_losses.h"
 
 static const struct option_row option_if_rev = {
     .name = "if-rev",
@@ -16,12 +16,6 @@ static const struct option_row option_if_rev = {
     .help = "only if the list's revision is N (see acl get --json)"};
 
 _Static_assert(ARGUMENTS_OPERANDS_MAX > COORD_ACL_ENTRIES_MAX, "a path and a whole list fit");
-
-static const char *right_name(uint32_t right)
-{
-    static const char *const names[] = {"none", "read", "lock", "write", "admin"};
-    return right <= COORD_RIGHT_ADMIN ? names[right] : "unknown";
-}
 
 /* ---- output ---- */
 
@@ -33,7 +27,7 @@ static cJSON *json_of_list(const char *path, const coord_acl_entry *entries, siz
     for (size_t i = 0; i < count; i++) {
         cJSON *item = cJSON_CreateObject();
         json_add_text(item, "who", entries[i].who);
-        json_add_text(item, "right", right_name(entries[i].right));
+        json_add_text(item, "right", acl_right_name(entries[i].right));
         cJSON_AddItemToArray(array, item);
     }
     return object;
@@ -44,7 +38,7 @@ static void print_json(struct cell *cell, const char *path, const coord_acl_list
     cJSON *object = cJSON_CreateObject();
     json_add_text(object, "path", path);
     json_add_text(object, "who", l->who);
-    json_add_text(object, "right", right_name(l->right));
+    json_add_text(object, "right", acl_right_name(l->right));
     json_add_bool(object, "operator", l->is_operator);
     if (l->by_list != NULL)
         json_add_text(object, "by_list", l->by_list);
@@ -72,7 +66,7 @@ static void print_lists(struct cell *cell, const coord_acl_listing *l, bool with
     for (const coord_acl *list = l->lists; list < l->lists + l->count; list++) {
         for (size_t i = 0; i < list->entries_count; i++) {
             table_add(&t, "%s", cell_spell(cell, list->path));
-            table_add(&t, "%s=%s", list->entries[i].who, right_name(list->entries[i].right));
+            table_add(&t, "%s=%s", list->entries[i].who, acl_right_name(list->entries[i].right));
         }
     }
     table_print(&t, stdout);
@@ -81,7 +75,7 @@ static void print_lists(struct cell *cell, const coord_acl_listing *l, bool with
 
 static void print_right(const coord_acl_listing *l)
 {
-    const char *right = right_name(l->right);
+    const char *right = acl_right_name(l->right);
     if (l->is_operator)
         text_line("%s: %s, as an operator", l->who, right);
     else if (l->by_list == NULL)
@@ -100,7 +94,7 @@ static void print_text(struct cell *cell, const struct arguments *a, const coord
     if (a->operands_count < 2)
         print_lists(cell, l, for_person);
     else if (!for_person)
-        text_line("%s", right_name(l->right));
+        text_line("%s", acl_right_name(l->right));
     if (for_person && !subtree)
         print_right(l);
     else if (for_person && l->count == 0)
@@ -145,135 +139,168 @@ static bool has_several_entries(const char *text)
     for (const char *sign = strchr(text, '='); sign != NULL; sign = strchr(sign + 1, '=')) {
         size_t length = strcspn(sign + 1, ",; \t\n");
         for (uint32_t right = 0; sign[1 + length] != '\0' && right <= COORD_RIGHT_ADMIN; right++)
-            if (length == strlen(right_name(right)) &&
-                memcmp(sign + 1, right_name(right), length) == 0)
+            if (length == strlen(acl_right_name(right)) &&
+                memcmp(sign + 1, acl_right_name(right), length) == 0)
                 return true;
     }
     return false;
 }
 
 /* A name may contain '='. The caller frees ret->who. */
-static bool parse_entry(const char *text, coord_acl_entry *ret)
+static bool parse_entry(const char *command, const char *text, coord_acl_entry *ret)
 {
     if (has_several_entries(text)) {
-        text_message("acl set: '%.300s': give each WHO=RIGHT as a separate argument", text);
+        text_message("%s: '%.300s': give each WHO=RIGHT as a separate argument", command, text);
         return false;
     }
     const char *sign = strrchr(text, '=');
     for (uint32_t right = 0; sign != NULL && sign != text && right <= COORD_RIGHT_ADMIN; right++) {
-        if (strcmp(sign + 1, right_name(right)) == 0) {
+        if (strcmp(sign + 1, acl_right_name(right)) == 0) {
             *ret = (coord_acl_entry){memory_copy(text, (size_t)(sign - text)), right};
             return true;
         }
     }
     text_message(
-        "acl set: '%.300s': expected WHO=RIGHT, where RIGHT is none, read, lock, write or admin",
-        text);
+        "%s: '%.300s': expected WHO=RIGHT, where RIGHT is none, read, lock, write or admin",
+        command, text);
     return false;
 }
 
-/* NULL on failure: the notes after a change are optional. */
-static coord_acl_listing *look(struct cell *cell, const struct arguments *a, const char *who)
-{
-    coord_acl_listing *l = NULL;
-    coord_error error = coord_acl_get(cell->session, a->operands[0], who, a->deadline_ms, &l);
-    return error == COORD_OK ? l : NULL;
-}
-
-static bool has_entry(const coord_acl_entry *entries, size_t count, const char *who)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(entries[i].who, who) == 0)
-            return true;
-    return false;
-}
-
-/* Someone who meant to add an entry learns what to put back. */
-static void note_removed(const char *path, const coord_acl_listing *before,
-                         const coord_acl_entry *entries, size_t count)
-{
-    if (count == 0 || before->count == 0 || strcmp(before->lists->path, paths_inside(path)) != 0)
-        return;
-    for (size_t i = 0; i < before->lists->entries_count; i++) {
-        const coord_acl_entry *old = &before->lists->entries[i];
-        if (!has_entry(entries, count, old->who))
-            text_message("%s: removed %s=%s", path, old->who, right_name(old->right));
-    }
-}
-
-static void note_lockout(struct cell *cell, const struct arguments *a,
-                         const coord_acl_listing *before)
-{
-    if (before->is_operator || before->by_list == NULL)
-        return;
-    coord_acl_listing *after = look(cell, a, before->who); /* by name, this needs no right */
-    if (after != NULL && after->by_list != NULL && after->right != COORD_RIGHT_ADMIN)
-        text_message("warning: %s: you (%s) now have %s; only another admin or an operator can "
-                     "undo this",
-                     a->operands[0], after->who, right_name(after->right));
-    coord_acl_listing_free(after);
-}
-
-static int replace(struct cell *cell, const struct arguments *a, const coord_acl_entry *entries,
-                   size_t count)
+/* Sets the list, and says what that has taken away. `before` is the listing of the path, or NULL if
+ * that could not be read. */
+static coord_error store(struct cell *cell, const struct arguments *a,
+                         const coord_acl_listing *before, const coord_acl *list)
 {
     const char *path = a->operands[0];
-    int code = cell_need_session(cell);
-    if (code != EXIT_DONE)
-        return code;
-    coord_acl_listing *before = look(cell, a, NULL);
-    coord_error error = coord_acl_set(cell->session, path, entries, count,
-                                      option_number(a, &option_if_rev), a->deadline_ms);
-    if (error == COORD_ERR_NO_NODE) {
-        text_message("%s: has no access list of its own", path);
-        code = EXIT_REFUSED;
-    } else if (error != COORD_OK) {
-        code = cell_refused(cell, path, error);
-    } else if (before != NULL) {
-        note_removed(path, before, entries, count);
-        note_lockout(cell, a, before);
-    }
+    struct acl_stakes stakes = {.count = 0};
+    if (before != NULL && list->entries_count > 0)
+        acl_gather_stakes(&stakes, cell, a, before, list);
+    coord_error error = coord_acl_set(cell->session, path, list->entries, list->entries_count,
+                                      list->revision, a->deadline_ms);
+    if (error != COORD_OK)
+        return error;
+    if (before != NULL)
+        acl_note_losses(&stakes, cell, a, before, list);
+    if (a->format == OUTPUT_JSON)
+        json_finish(json_of_list(path, list->entries, list->entries_count), false, stdout);
+    return COORD_OK;
+}
+
+static int replace(struct cell *cell, const struct arguments *a, const coord_acl *given)
+{
+    coord_acl_listing *before = acl_look(cell, a, NULL);
+    coord_error error = store(cell, a, before, given);
     coord_acl_listing_free(before);
-    if (code == EXIT_DONE && a->format == OUTPUT_JSON)
-        json_finish(json_of_list(path, entries, count), false, stdout);
-    return code;
+    if (error == COORD_ERR_NO_NODE)
+        return text_fail(EXIT_REFUSED, "%s: has no access list of its own", a->operands[0]);
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, a->operands[0], error);
+}
+
+/* Stores the covering list with the given entries in it. A name that is given twice stays twice, so
+ * that the cell refuses it. */
+static coord_error store_merged(struct cell *cell, const struct arguments *a,
+                                const coord_acl_listing *before, const coord_acl *given)
+{
+    coord_acl_entry entries[2 * COORD_ACL_ENTRIES_MAX];
+    coord_acl list = {.entries = entries, .revision = given->revision};
+    const coord_acl *old = before->count > 0 ? before->lists : &(coord_acl){.entries_count = 0};
+    for (size_t i = 0; i < old->entries_count; i++) {
+        const coord_acl_entry *changed = acl_find_entry(given, old->entries[i].who);
+        entries[list.entries_count++] = changed != NULL ? *changed : old->entries[i];
+    }
+    for (const coord_acl_entry *e = given->entries; e < given->entries + given->entries_count; e++)
+        if (acl_find_entry(old, e->who) == NULL || acl_find_entry(given, e->who) != e)
+            entries[list.entries_count++] = *e;
+    if (list.revision == 0)
+        list.revision =
+            acl_has_own_list(a->operands[0], before) ? old->revision : COORD_ACL_NO_LIST;
+    coord_error error = store(cell, a, before, &list);
+    if (error != COORD_ERR_UNSUPPORTED || list.revision != COORD_ACL_NO_LIST)
+        return error;
+    list.revision = 0; /* a cell below feature level 8 lacks that condition */
+    return store(cell, a, before, &list);
+}
+
+static int merge(struct cell *cell, const struct arguments *a, const coord_acl *given)
+{
+    enum { TRIES_MAX = 64 }; /* while others change the list; then "the access list has changed" */
+    coord_error error = COORD_ERR_BAD_GENERATION;
+    int tries_max = given->revision != 0 ? 1 : TRIES_MAX;
+    for (int i = 0; i < tries_max && error == COORD_ERR_BAD_GENERATION; i++) {
+        coord_acl_listing *before = NULL;
+        error = coord_acl_get(cell->session, a->operands[0], NULL, a->deadline_ms, &before);
+        if (error == COORD_OK)
+            error = store_merged(cell, a, before, given);
+        coord_acl_listing_free(before);
+    }
+    return error == COORD_OK ? EXIT_DONE : cell_refused(cell, a->operands[0], error);
 }
 
 /* A name that was copied with an invisible character would match nobody. */
-static bool has_clear_names(const coord_acl_entry *entries, size_t count)
+static bool has_clear_names(const char *command, const coord_acl_entry *entries, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const char *space, *stray = typed_stray_blank(entries[i].who, &space);
         if (stray != NULL) {
-            text_message("acl set: the name in entry %zu contains %s; retype it", i + 1, stray);
+            text_message("%s: the name in entry %zu contains %s; retype it", command, i + 1, stray);
             return false;
         }
     }
     return true;
 }
 
-/* Without entries this is acl rm. */
-static int acl_set(struct cell *cell, const struct arguments *a)
+static int change(struct cell *cell, const struct arguments *a, const char *command,
+                  int (*write)(struct cell *, const struct arguments *, const coord_acl *))
 {
     coord_acl_entry entries[COORD_ACL_ENTRIES_MAX] = {0};
     size_t count = 0;
-    while (count + 1 < a->operands_count && parse_entry(a->operands[count + 1], &entries[count]))
+    while (count + 1 < a->operands_count &&
+           parse_entry(command, a->operands[count + 1], &entries[count]))
         count++;
-    bool is_valid = count + 1 == a->operands_count && has_clear_names(entries, count);
-    int code = is_valid ? replace(cell, a, entries, count) : EXIT_USAGE;
+    bool is_valid = count + 1 == a->operands_count && has_clear_names(command, entries, count);
+    int code = is_valid ? cell_need_session(cell) : EXIT_USAGE;
+    const coord_acl given = {
+        .entries = entries, .entries_count = count, .revision = option_number(a, &option_if_rev)};
+    if (code == EXIT_DONE)
+        code = write(cell, a, &given);
     while (count > 0)
         free((void *)(uintptr_t)entries[--count].who);
     return code;
 }
 
+static int acl_grant(struct cell *cell, const struct arguments *a)
+{
+    return change(cell, a, "acl grant", merge);
+}
+
+/* Without entries this is acl rm. */
+static int acl_set(struct cell *cell, const struct arguments *a)
+{
+    return change(cell, a, "acl set", replace);
+}
+
+#define ENTRY_HELP                                                                   \
+    "WHO is a name, prefix*, known or anyone. RIGHT is none, read, lock, write or\n" \
+    "admin; each includes those before it. The nearest list at or above a node\n"    \
+    "decides, and admins of a list above stay admins. Only operators set a list\n"   \
+    "where none applies yet. Whoever loses a right is named on standard error.\n"
+
 static const struct command rows[] = {
+    {.name = "acl grant",
+     .summary = "change some entries of the access list of a path",
+     .details = ENTRY_HELP
+     "The other entries stay. A path without a list of its own starts with a copy of\n"
+     "the list that covers it. WHO=none takes all rights away.\n",
+     .example = "acl grant /shop alice=write",
+     .form = {.operands = "PATH WHO=RIGHT...",
+              .operands_min = 2,
+              .operands_max = 1 + COORD_ACL_ENTRIES_MAX,
+              .options = {&option_if_rev}},
+     .shell = SHELL_SESSION,
+     .run = acl_grant},
     {.name = "acl set",
      .summary = "replace the access list of a path",
-     .details = "WHO is a name, prefix*, known or anyone. RIGHT is none, read, lock, write or\n"
-                "admin; each includes those before it. The nearest list at or above a node\n"
-                "decides, and admins of a list above stay admins. Only operators set a list\n"
-                "where none applies yet. To add an entry, repeat those that 'acl get' shows;\n"
-                "the ones you leave out are removed, and named on standard error.\n",
+     .details = ENTRY_HELP "To keep the other entries, use 'acl grant'.\n",
      .example = "acl set /shop 'shop/*=write' known=read",
      .form = {.operands = "PATH WHO=RIGHT...",
               .operands_min = 2,

@@ -94,7 +94,7 @@ static int run_command(struct shell *sh, struct statement **statement)
     if (is_named(s, "watch"))
         return s->words.background ? jobs_start(sh, statement, NULL) : follow(sh, a);
     process_guard(cell->session);
-    code = acquires ? held_acquire(sh, cell, a) : s->command->run(cell, a);
+    code = acquires ? held_acquire(sh, cell, a) : command_run(s->command, cell, a);
     process_guard(sh->cell.session);
     return code;
 }

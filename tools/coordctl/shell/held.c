@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/src/api/cause.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
@@ -64,7 +65,7 @@ int held_acquire(struct shell *sh, struct cell *cell, const struct arguments *a)
         error = acquire(a, wait_ms, &h);
     }
     if (error != COORD_OK)
-        return hold_not_acquired(cell, path, error, coord_error_detail());
+        return hold_not_acquired(cell, path, error, coord_error_detail(), detail_cause());
     h.inside = memory_join(paths_inside(path), "", "");
     h.path = memory_join(cell == &sh->cell ? h.inside : path, "", "");
     sh->held = memory_resize(NULL, 1, sizeof(h));

@@ -8,6 +8,7 @@
 
 #include "libcoord/base/endpoints.h"
 #include "libcoord/clock/lease_clock.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/common/findings.h"
 #include "tools/common/memory.h"
 #include "tools/common/roster.h"
@@ -227,7 +228,7 @@ static int status_show(struct cell *cell, const struct arguments *a)
     coord_status *status;
     int code = cell_ask_all(cell, &status);
     if (code == EXIT_UNREACHABLE) {
-        const char *advice = findings_for_refusal(coord_error_detail());
+        const char *advice = findings_for_refusal(detail_cause());
         if (advice != NULL)
             text_message("%s", advice);
         status_of_nobody(a);

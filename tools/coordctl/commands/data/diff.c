@@ -1,5 +1,5 @@
 /* diff.c - compares a node with a file, or a subtree with a folder, an export or a subtree of any
- * cell. */
+ * cell. For a subtree it prints the plan of `import --overwrite --delete`. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,8 +16,9 @@
 #include "tools/coordctl/commands/data/foreign.h"
 #include "tools/coordctl/commands/data/hunks.h"
 #include "tools/coordctl/commands/data/jsonl.h"
-#include "tools/coordctl/commands/data/live.h"
 #include "tools/coordctl/commands/data/options.h"
+#include "tools/coordctl/commands/data/plan.h"
+#include "tools/coordctl/commands/past/earlier.h"
 
 enum { TEXT_BYTES_MAX = 4 << 20 }; /* a larger file is compared like a binary one */
 
@@ -26,7 +27,7 @@ struct comparison {
     const char *ours, *file; /* the names of the two sides */
     cJSON *changes;          /* owned */
     bool differs;
-    bool is_folder; /* the differences are those that import --overwrite --delete removes */
+    size_t skipped_count;
 };
 
 static bool has_lines(const struct item *item)
@@ -89,7 +90,10 @@ static void compare_texts(struct comparison *c, const struct item *node, const s
 static int compare_node(struct cell *cell, struct comparison *c, const struct item *file)
 {
     struct nodes n = {0};
-    int code = fetch_nodes(cell, (struct source){.path = c->a->operands[0]}, &n, NULL);
+    uint64_t revision;
+    int code = moment_is_given(c->a)
+                   ? earlier_fetch(cell, c->a, 0, false, &n, &revision)
+                   : fetch_nodes(cell, (struct source){.path = c->a->operands[0]}, &n, NULL);
     if (code == EXIT_DONE && !item_has_value(n.items, file->value, file->length)) {
         if (option_is_set(c->a, &option_bytes) || !has_lines(n.items))
             report(c, n.items->path, n.items, file);
@@ -100,65 +104,59 @@ static int compare_node(struct cell *cell, struct comparison *c, const struct it
     return code;
 }
 
-static void merge(struct comparison *c, const struct nodes *ours, const struct nodes *theirs)
+static void report_step(struct comparison *c, const struct plan *p, size_t index,
+                        const struct nodes *ours)
 {
-    for (size_t i = 0, k = 0; i < ours->count || k < theirs->count;) {
-        const struct item *a = i < ours->count ? &ours->items[i] : NULL;
-        const struct item *b = k < theirs->count ? &theirs->items[k] : NULL;
-        int order = a == NULL ? 1 : b == NULL ? -1 : nodes_compare(a->path, b->path);
-        if (order < 0 && !a->unwanted)
-            report(c, a->path, a, NULL);
-        else if (order > 0 && !b->unwanted)
-            report(c, b->path, NULL, b);
-        else if (order == 0 && !b->unwanted && !item_has_value(a, b->value, b->length) &&
-                 (!b->implied || (c->is_folder && a->lock < TREE_LOCKED)) &&
-                 live_of_target(a->value, a->length, a->lock, b) == LIVE_NOT)
-            report(c, a->path, a, b);
-        i += order <= 0;
-        k += order >= 0;
-    }
+    const struct item *item = &p->nodes.items[index];
+    enum plan_action action = p->actions[index];
+    if (action == PLAN_OWNED)
+        text_message("%s: exists as an ephemeral node, so import would refuse", item->path);
+    if (action == PLAN_SKIP && p->skips[index] == LIVE_LEADER)
+        text_message("%s: skipped, because it has the value of a present leader", item->path);
+    if (action == PLAN_CREATE || action == PLAN_OWNED)
+        report(c, item->path, NULL, item);
+    else if (action == PLAN_UPDATE || action == PLAN_DELETE)
+        report(c, item->path, nodes_find(ours, item->path), action == PLAN_UPDATE ? item : NULL);
 }
 
-/* Marks the nodes that an export lacks as unwanted. With `also_locked`, it marks all that
- * import --delete leaves. */
-static void mark_live(struct nodes *n, bool also_locked)
+/* Merges the source and the deletions, which the plan has in reverse order. */
+static void report_plan(struct comparison *c, const struct plan *p, const struct nodes *ours)
 {
-    const char *below = NULL; /* the marked node that was met last */
-    for (size_t i = n->count; i-- > 0;) {
-        struct item *item = &n->items[i];
-        bool is_live = live_of(item->value, item->length, item->lock) != LIVE_NOT;
-        item->unwanted = also_locked ? is_live || item->ephemeral || item->lock >= TREE_LOCKED ||
-                                           (below != NULL && nodes_within(below, item->path))
-                                     : is_live;
-        below = item->unwanted ? item->path : below;
+    const struct item *items = p->nodes.items;
+    struct problem why;
+    for (size_t next = 0, end = p->nodes.count; next < p->source_count || end > p->source_count;) {
+        bool is_deletion =
+            next == p->source_count ||
+            (end > p->source_count && nodes_compare(items[end - 1].path, items[next].path) < 0);
+        report_step(c, p, is_deletion ? --end : next++, ours);
     }
+    c->skipped_count = live_report(&p->skipped);
+    if (p->folder != NULL && !plan_check_deletions(p, &why))
+        text_message("import would refuse: %s", why.text);
 }
 
-static int compare_subtree(struct cell *cell, struct comparison *c, struct nodes *theirs)
+/* `p` has only its source. A folder may be compared with a missing node. */
+static int compare_subtree(struct cell *cell, struct comparison *c, struct plan *p)
 {
     const char *path = c->a->operands[0];
     struct nodes ours = {0};
     struct tree unreadable = {0};
     uint64_t revision;
     coord_stat stat = {0};
-    int code = c->is_folder ? fetch_stat(cell, path, &stat) : EXIT_DONE;
-    if (code == EXIT_DONE && (!c->is_folder || stat.size != 0))
+    int code = p->folder != NULL ? fetch_stat(cell, path, &stat) : EXIT_DONE;
+    if (code == EXIT_DONE && moment_is_given(c->a))
+        code = earlier_fetch(cell, c->a, COORD_ANY_DEPTH, true, &ours, &revision);
+    else if (code == EXIT_DONE && (p->folder == NULL || stat.size != 0))
         code = fetch_snapshot(cell, path, &ours, &unreadable, &revision);
     code = unreadable_finish(&unreadable, code);
-    if (code == EXIT_DONE)
-        code = live_settle_all(cell, &ours);
+    p->overwrites = p->deletes = true;
     if (code == EXIT_DONE) {
-        nodes_move(theirs, paths_inside(path));
-        nodes_drop_ephemerals(theirs);
-        nodes_drop_transients(theirs);
-        if (!c->is_folder) {
-            nodes_drop_ephemerals(&ours);
-            nodes_drop_transients(&ours);
-        }
-        mark_live(theirs, false);
-        mark_live(&ours, c->is_folder);
-        merge(c, &ours, theirs);
+        if (p->nodes.count > 0)
+            plan_move(p, paths_inside(path));
+        code = plan_make(p, cell, &ours);
     }
+    if (code == EXIT_DONE)
+        report_plan(c, p, &ours);
     nodes_release(&ours);
     return code;
 }
@@ -169,6 +167,7 @@ static int finish(struct comparison *c, int code)
         cJSON *object = cJSON_CreateObject();
         json_add_text(object, "path", c->a->operands[0]);
         json_add_bool(object, "equal", !c->differs);
+        json_add_u64(object, "skipped", c->skipped_count);
         cJSON_AddItemReferenceToObject(object, "changes", c->changes);
         json_finish(object, false, stdout);
     }
@@ -176,45 +175,54 @@ static int finish(struct comparison *c, int code)
     return c->differs ? EXIT_REFUSED : code;
 }
 
-/* The second operand is /ls/CELL/... */
+/* The second operand is /ls/CELL/..., and stands for its export. Without one, the past of the first
+ * is compared with its present, which may be missing. */
 static int diff_cells(struct cell *cell, const struct arguments *a)
 {
-    struct comparison c = {
-        .a = a, .ours = a->operands[0], .file = a->operands[1], .changes = cJSON_CreateArray()};
+    bool is_alone = a->operands_count == 1;
+    const char *theirs = a->operands[!is_alone];
+    struct comparison c = {.a = a,
+                           .ours = is_alone ? "the past" : a->operands[0],
+                           .file = is_alone ? "the present" : theirs,
+                           .changes = cJSON_CreateArray()};
+    coord_stat stat = {.size = sizeof(stat)};
     struct cell other, *second;
-    struct nodes theirs = {0};
+    struct plan p = {0};
     struct tree unreadable = {0};
     uint64_t revision;
-    int code = cell_need_second(cell, c.file, &other, &second);
-    if (code == EXIT_DONE)
-        code = fetch_snapshot(second, c.file, &theirs, &unreadable, &revision);
+    int code = cell_need_second(cell, theirs, &other, &second);
+    if (code == EXIT_DONE && is_alone)
+        code = fetch_stat(second, theirs, &stat);
+    if (code == EXIT_DONE && stat.size != 0)
+        code = fetch_snapshot(second, theirs, &p.nodes, &unreadable, &revision);
     code = unreadable_finish(&unreadable, code);
+    nodes_drop_ephemerals(&p.nodes);
+    nodes_drop_transients(&p.nodes);
     if (code == EXIT_DONE)
-        code = live_settle_all(second, &theirs);
+        code = live_drop(second, &p.nodes, true, &p.skipped);
     if (code == EXIT_DONE)
-        code = compare_subtree(cell, &c, &theirs);
-    nodes_release(&theirs);
+        code = compare_subtree(cell, &c, &p);
+    plan_release(&p);
     cell_release(&other);
     return finish(&c, code);
 }
 
 static int diff_folder(struct cell *cell, const struct arguments *a)
 {
-    struct comparison c = {.a = a,
-                           .ours = "the cell",
-                           .file = a->operands[1],
-                           .changes = cJSON_CreateArray(),
-                           .is_folder = true};
-    struct nodes theirs = {0};
-    int code = files_read(c.file, option_is_set(a, &option_bytes), &theirs)
-                   ? compare_subtree(cell, &c, &theirs)
-                   : EXIT_USAGE;
-    nodes_release(&theirs);
+    struct comparison c = {
+        .a = a, .ours = "the cell", .file = a->operands[1], .changes = cJSON_CreateArray()};
+    struct plan p = {.folder = c.file};
+    const struct files_options options = {.trims = option_is_set(a, &option_trim),
+                                          .takes_stand_ins = option_is_set(a, &option_bytes)};
+    int code = files_read(c.file, options, &p.nodes) ? compare_subtree(cell, &c, &p) : EXIT_USAGE;
+    plan_release(&p);
     return finish(&c, code);
 }
 
 static int data_diff(struct cell *cell, const struct arguments *a)
 {
+    if (a->operands_count == 1)
+        return diff_cells(cell, a);
     if (files_is_folder(a->operands[1]))
         return diff_folder(cell, a);
     if (option_is_set(a, &option_subtree) && option_is_set(a, &option_bytes))
@@ -234,29 +242,33 @@ static int data_diff(struct cell *cell, const struct arguments *a)
                            .ours = "the cell",
                            .file = input_name(a->operands[1]),
                            .changes = cJSON_CreateArray()};
-    struct nodes exported = {0};
+    struct plan p = {0};
     struct problem why = {""};
     int code = EXIT_USAGE;
-    struct foreign_notes notes;
+    struct foreign_notes notes = {0};
     /* Without -r, another JSON document is a node's content. */
     if (option_is_set(a, &option_subtree)
-            ? foreign_or_jsonl_parse(file.value, file.length, &exported, &notes, &why) &&
-                  foreign_choose_top(&exported, &notes, option_text(a, &option_prefix),
+            ? foreign_or_jsonl_parse(file.value, file.length, &p.nodes, &notes, &why) &&
+                  foreign_choose_top(&p.nodes, &notes, option_text(a, &option_prefix),
                                      paths_inside(a->operands[0]), &why)
             : !option_is_set(a, &option_bytes) &&
-                  jsonl_parse(file.value, file.length, &exported, &why))
-        code = compare_subtree(cell, &c, &exported);
-    else if (option_is_set(a, &option_subtree) || exported.count > 0)
+                  jsonl_parse(file.value, file.length, &p.nodes, &why))
+        code = compare_subtree(cell, &c, &p);
+    else if (option_is_set(a, &option_subtree) || p.nodes.count > 0)
         text_message("%s: %s", c.file, why.text);
     else
         code = compare_node(cell, &c, &file);
-    nodes_release(&exported);
+    if (notes.lacks_keys)
+        text_message("%s: " FOREIGN_LACKS_KEYS ", so import --delete would refuse it", c.file);
+    plan_release(&p);
     free(file.value);
     return finish(&c, code);
 }
 
 static const char *check_diff(const struct arguments *a)
 {
+    if (a->operands_count == 1 && !moment_is_given(a))
+        return "FILE or FOLDER is missing";
     return option_is_set(a, &option_prefix) && !option_is_set(a, &option_subtree)
                ? "--prefix needs --recursive"
                : NULL;
@@ -265,19 +277,22 @@ static const char *check_diff(const struct arguments *a)
 static const struct command rows[] = {
     {.name = "diff",
      .summary = "compare a node with a file, or a subtree with a folder or an export",
-     .details =
-         "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
-         "export if it starts like one, or with -r. The encoding and line endings of\n"
-         "another text file count only with --bytes. FILE may be - for standard input.\n"
-         "To compare two subtrees, write the second as /ls/CELL/PATH or /ls/local/PATH.\n"
-         "For a FOLDER, shows what 'import FOLDER PATH --overwrite --delete' would change.\n",
+     .details = "Prints a unified diff, and exits with 1 if they differ. FILE is read as an\n"
+                "export if it starts like one, or with -r. The encoding and line endings of\n"
+                "another text file count only with --bytes. FILE may be - for standard input.\n"
+                "To compare two subtrees, write the second as /ls/CELL/PATH or /ls/local/PATH.\n"
+                "For a subtree, shows what 'import --overwrite --delete' would change, and counts\n"
+                "on standard error what that would skip. With --at or --before, the past of PATH\n"
+                "is compared, and without FILE the other side is its present.\n" MOMENT_HELP,
      .example = "diff /app app.jsonl",
-     .form = {.operands = "PATH FILE|FOLDER",
-              .operands_min = 2,
+     .form = {.operands = "PATH [FILE|FOLDER]",
+              .operands_min = 1,
               .operands_max = 2,
-              .options = {&option_subtree, &option_bytes, &option_prefix},
+              .options = {&option_subtree, &option_bytes, &option_trim, &option_prefix, &option_at,
+                          &option_before},
               .check = check_diff},
      .shell = SHELL_PAGED,
+     .is_span = true,
      .run = data_diff},
 };
 

@@ -15,6 +15,7 @@
 #include "tools/coordctl/commands/data/jsonl.h"
 #include "tools/coordctl/commands/data/live.h"
 #include "tools/coordctl/commands/data/options.h"
+#include "tools/coordctl/commands/past/earlier.h"
 
 static const struct option_row option_with_ephemeral = {
     .name = "ephemeral",
@@ -58,9 +59,12 @@ static int save(const struct nodes *n, const char *name)
 static void report(const struct arguments *a, size_t count, size_t skipped, uint64_t revision)
 {
     if (a->format != OUTPUT_JSON) {
-        text_line("%s: %s %zu node%s at revision %" PRIu64, a->operands[0],
+        char moment[48] = ""; /* the revision of a past time is unknown */
+        if (revision != 0)
+            snprintf(moment, sizeof(moment), " at revision %" PRIu64, revision);
+        text_line("%s: %s %zu node%s%s", a->operands[0],
                   option_is_set(a, &option_dry_run) ? "would export" : "exported", count,
-                  count == 1 ? "" : "s", revision);
+                  count == 1 ? "" : "s", moment);
         return;
     }
     cJSON *object = cJSON_CreateObject();
@@ -92,7 +96,9 @@ static int data_export(struct cell *cell, const struct arguments *a)
     struct nodes n = {0};
     struct tree unreadable = {0};
     uint64_t revision = 0;
-    int code = fetch_snapshot(cell, a->operands[0], &n, &unreadable, &revision);
+    int code = moment_is_given(a)
+                   ? earlier_fetch(cell, a, COORD_ANY_DEPTH, false, &n, &revision)
+                   : fetch_snapshot(cell, a->operands[0], &n, &unreadable, &revision);
     size_t skipped = option_is_set(a, &option_with_ephemeral) ? 0 : nodes_drop_ephemerals(&n);
     if (skipped > 0)
         text_message("ephemeral nodes skipped: %zu; --ephemeral includes them", skipped);
@@ -101,7 +107,7 @@ static int data_export(struct cell *cell, const struct arguments *a)
         text_message("transient nodes skipped: %zu", transients);
     struct live_counts live = {0};
     if (code == EXIT_DONE)
-        code = live_drop(cell, &n, &live);
+        code = live_drop(cell, &n, true, &live);
     skipped += transients + live_report(&live);
     if (code == EXIT_DONE && n.count == 0)
         code = EXIT_REFUSED;
@@ -126,15 +132,16 @@ static const struct command rows[] = {
      .summary = "write a subtree as JSON lines",
      .details =
          "Each line has a node's \"path\" and its \"content\", or \"content_base64\" if that is\n"
-         "not text. All nodes are from one revision. Locks, access lists, quotas, job\n"
-         "records and leaders' values are not exported. Replaces FILE; without it, or with\n"
-         "-, writes to standard output. If a node is unreadable, exits with 1 and leaves\n"
-         "FILE as it is.\n",
+         "not text. All nodes are from one revision. Locks, access lists, quotas and\n"
+         "leaders' values are not exported. Replaces FILE; without it, or with -, writes\n"
+         "to standard output. If a node is unreadable, exits with 1 and leaves FILE as it\n"
+         "is.\n" MOMENT_HELP,
      .example = "export /app app.jsonl",
      .form = {.operands = "PATH [FILE]",
               .operands_min = 1,
               .operands_max = 2,
-              .options = {&option_dry_run, &option_with_ephemeral}},
+              .options = {&option_dry_run, &option_with_ephemeral, &option_at, &option_before}},
+     .is_span = true,
      .run = data_export},
 };
 

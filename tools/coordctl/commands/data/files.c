@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "libcoord/base/path_rule.h"
 #include "libcoord/base/utf8.h"
 #include "libcoord/progress/progress.h"
 #include "tools/common/disk.h"
@@ -18,10 +19,14 @@
 #include "tools/common/text.h"
 #include "tools/coordctl/render/folder.h"
 
+#define KEEP_FILE ".gitkeep"
+
+enum { LFS_POINTER_BYTES_MAX = 1023 }; /* by its specification */
+
 struct reader {
     const char *folder; /* as it was given */
     char *top;          /* owned; the same without links */
-    bool exact;
+    struct files_options options;
     struct nodes *nodes;
     size_t bytes;
     struct progress progress;
@@ -40,7 +45,8 @@ static bool is_skipped(const char *name)
 {
     if (strncmp(name, FOLDER_RESERVED, strlen(FOLDER_RESERVED)) == 0)
         return strcmp(name, FOLDER_OWN_VALUE) != 0;
-    return strcmp(name, ".git") == 0 || fnmatch(".*" FOLDER_RESERVED "-new", name, 0) == 0 ||
+    return strcmp(name, ".git") == 0 || strcmp(name, KEEP_FILE) == 0 ||
+           fnmatch(".*" FOLDER_RESERVED "-new", name, 0) == 0 ||
            fnmatch(".*" FOLDER_RESERVED "-reload", name, 0) == 0;
 }
 
@@ -64,6 +70,20 @@ static size_t without_line_break(const char *text, size_t length)
     return length - 1 - (length > 1 && text[length - 2] == '\r');
 }
 
+/* Returns NULL, or why the text is what a plain clone has in place of a file. A NUL follows it. */
+static const char *check_stand_in(const char *text, size_t length)
+{
+    static const char encrypted[] = "\0GITCRYPT"; /* the final NUL belongs to it */
+    if (length >= sizeof(encrypted) && memcmp(text, encrypted, sizeof(encrypted)) == 0)
+        return "is still encrypted by git-crypt; run 'git-crypt unlock', or store it as it is with "
+               "--bytes";
+    if (length <= LFS_POINTER_BYTES_MAX &&
+        fnmatch("version https://git-lfs.github.com/spec/v1*\noid *\nsize *", text, 0) == 0)
+        return "is only a pointer of Git LFS; run 'git lfs pull', or store it as it is with "
+               "--bytes";
+    return NULL;
+}
+
 static bool count(struct reader *r, size_t bytes)
 {
     r->bytes += bytes;
@@ -82,11 +102,15 @@ static bool read_content(struct reader *r, const char *file, const char *path, s
                             NODES_CONTENT_BYTES_MAX + strlen("\r\n"), &length);
     if (data == NULL && errno != EFBIG)
         return refuse(r, path, strerror(errno));
-    if (data != NULL && !r->exact)
+    const char *wrong =
+        data != NULL && !r->options.takes_stand_ins ? check_stand_in(data, length) : NULL;
+    if (data != NULL && r->options.trims)
         length = without_line_break(data, length);
-    if (data == NULL || length > NODES_CONTENT_BYTES_MAX) {
+    if (data == NULL || length > NODES_CONTENT_BYTES_MAX)
+        wrong = "is too large for a node; the limit is 262144 bytes";
+    if (wrong != NULL) {
         free(data);
-        return refuse(r, path, "is too large for a node; the limit is 262144 bytes");
+        return refuse(r, path, wrong);
     }
     struct item *item = &r->nodes->items[index];
     free(item->value);
@@ -109,7 +133,7 @@ static bool read_file(struct reader *r, const char *file, const char *path, size
         return refuse(r, path, "is a special file, or otherwise no regular file");
     if (parent != SIZE_MAX)
         return read_content(r, file, path, parent);
-    const char *wrong = nodes_check_path(path); /* this also ends a loop of links */
+    const char *wrong = path_flaw(path); /* this also ends a loop of links */
     if (wrong != NULL)
         return refuse(r, path, wrong);
     nodes_add(r->nodes, path, "", 0)->implied = true;
@@ -152,6 +176,7 @@ static bool read_directory(struct reader *r, const char *directory, const char *
             break;
         }
         const char *name = entry->d_name;
+        r->nodes->items[index].kept |= strcmp(name, KEEP_FILE) == 0;
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || is_skipped(name))
             continue;
         char *file = tree_path(directory, name), *child = tree_path(path, name);
@@ -160,6 +185,8 @@ static bool read_directory(struct reader *r, const char *directory, const char *
         free(file);
     }
     closedir(listing);
+    struct item *item = &r->nodes->items[index];
+    item->hollow = item->implied && !item->kept && index == r->nodes->count - 1;
     return ok;
 }
 
@@ -169,9 +196,10 @@ bool files_is_folder(const char *name)
     return strcmp(name, "-") != 0 && stat(name, &status) == 0 && S_ISDIR(status.st_mode);
 }
 
-bool files_read(const char *folder, bool exact, struct nodes *n)
+bool files_read(const char *folder, struct files_options options, struct nodes *n)
 {
-    struct reader r = {.folder = folder, .top = realpath(folder, NULL), .exact = exact, .nodes = n};
+    struct reader r = {
+        .folder = folder, .top = realpath(folder, NULL), .options = options, .nodes = n};
     bool ok = r.top != NULL || refuse(&r, "/", strerror(errno));
     progress_begin(&r.progress, "scan", PROGRESS_RECORDS);
     ok = ok && read_file(&r, r.top, "/", SIZE_MAX);

@@ -7,11 +7,15 @@
 /* A larger folder is refused. The bytes are those of its contents and paths. */
 enum { FILES_BYTES_MAX = 256 << 20, FILES_COUNT_MAX = 1000000 };
 
+struct files_options {
+    bool trims;           /* a text file of one line loses its line break */
+    bool takes_stand_ins; /* git-crypt's ciphertext and a pointer of Git LFS are no error */
+};
+
 /* False for "-". */
 bool files_is_folder(const char *name);
-/* Gives one sorted subtree whose top is "/". A directory without content is an implied node. Unless
- * `exact`, a text file of one line loses its line break. Returns false after a message. The caller
- * releases `n` in any case. */
-bool files_read(const char *folder, bool exact, struct nodes *n);
+/* Gives one sorted subtree whose top is "/". A directory without content is an implied node.
+ * Returns false after a message. The caller releases `n` in any case. */
+bool files_read(const char *folder, struct files_options options, struct nodes *n);
 
 #endif

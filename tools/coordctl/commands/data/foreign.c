@@ -162,7 +162,8 @@ static bool take_entries(struct reader *r, bool is_etcd)
 
 /* What the members of an answer of etcd have said so far. */
 struct answer {
-    bool is_etcd, has_keys, has_count;
+    bool is_etcd, has_keys;
+    double count; /* of the keys in the range, before any filter */
 };
 
 static bool refuse_shape(const struct reader *r)
@@ -182,7 +183,8 @@ static bool take_member(struct reader *r, const char *name, struct answer *a)
     if (ok && strcasecmp(name, "more") == 0 && cJSON_IsTrue(value))
         ok = problem_set(r->why, "has only some of the keys; run etcdctl without --limit");
     a->is_etcd |= strcasecmp(name, "header") == 0;
-    a->has_count |= strcasecmp(name, "count") == 0 && is_nonzero(value);
+    if (strcasecmp(name, "count") == 0 && is_nonzero(value))
+        a->count = cJSON_IsString(value) ? strtod(value->valuestring, NULL) : value->valuedouble;
     cJSON_Delete(value);
     return ok;
 }
@@ -191,6 +193,7 @@ static bool take_member(struct reader *r, const char *name, struct answer *a)
 static bool take_answer(struct reader *r)
 {
     struct answer a = {0};
+    size_t before = r->nodes->count;
     if (accept(r, '}'))
         return refuse_shape(r);
     do {
@@ -204,8 +207,9 @@ static bool take_answer(struct reader *r)
     } while (accept(r, ','));
     if (!accept(r, '}'))
         return refuse_syntax(r, NULL);
-    if (a.is_etcd && a.has_count && !a.has_keys)
+    if (a.is_etcd && a.count > 0 && !a.has_keys)
         return problem_set(r->why, "has only a count; run etcdctl without --count-only");
+    r->notes->lacks_keys |= a.count > (double)(r->nodes->count - before);
     return a.is_etcd || refuse_shape(r);
 }
 
@@ -285,6 +289,9 @@ bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,
                             struct foreign_notes *notes, struct problem *why)
 {
     *notes = (struct foreign_notes){0};
+    if (jsonl_is_backup(data, length))
+        return problem_set(why, "is a backup or another database, and not an export; to read a "
+                                "backup, run 'coordd export BACKUP PATH >FILE' and use that file");
     size_t text_length;
     char *text = decode_lines(data, length, &text_length, why);
     if (text == NULL)

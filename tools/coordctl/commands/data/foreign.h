@@ -13,8 +13,11 @@ struct foreign_notes {
     size_t leased;     /* keys that became ephemeral items */
     size_t flagged;    /* keys whose flags were dropped */
     bool lacks_values; /* an answer of etcd has keys, but no value at all */
+    bool lacks_keys;   /* an answer of etcd counts more keys than it has */
     bool is_foreign;
 };
+
+#define FOREIGN_LACKS_KEYS "has fewer keys than its \"count\", as after a filter by revision"
 
 /* Like jsonl_parse, to which it leaves a file in neither format. */
 bool foreign_or_jsonl_parse(const char *data, size_t length, struct nodes *n,

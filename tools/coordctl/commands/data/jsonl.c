@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "libcoord/base/base64.h"
+#include "libcoord/base/plain_backup.h"
 #include "tools/common/memory.h"
 #include "tools/coordctl/cli/decode.h"
 #include "tools/coordctl/cli/output.h"
@@ -163,6 +164,14 @@ static bool check_neighbours(const struct nodes *n, struct problem *why)
             return problem_set(why, "line %zu: an ephemeral node cannot have children", a->line);
     }
     return true;
+}
+
+/* Both kinds of backup begin with a text and its NUL. */
+bool jsonl_is_backup(const char *data, size_t length)
+{
+    static const char sqlite[] = "SQLite format 3", plain[] = PLAIN_BACKUP_MAGIC;
+    return length >= sizeof(sqlite) &&
+           (memcmp(data, sqlite, sizeof(sqlite)) == 0 || memcmp(data, plain, sizeof(plain)) == 0);
 }
 
 bool jsonl_parse(const char *data, size_t length, struct nodes *n, struct problem *why)

@@ -21,6 +21,8 @@ char *jsonl_format(const struct item *item);
 /* Reads a file in any encoding of decode.h into one sorted subtree. After a failure, `n` has the
  * lines before the bad one. The caller releases it in any case. */
 bool jsonl_parse(const char *data, size_t length, struct nodes *n, struct problem *why);
+/* Whether the file is what people most often give in place of an export. */
+bool jsonl_is_backup(const char *data, size_t length);
 
 /* For other JSON formats. cJSON ends a string at \u0000, so JSONL_NUL_MARK, which UTF-8 never uses,
  * replaces it in the text. False at a malformed \u escape, which cJSON would also read as NUL. */

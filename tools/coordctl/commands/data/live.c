@@ -16,12 +16,6 @@ enum live live_of(const void *value, size_t length, enum tree_lock lock)
     return lock == TREE_LEADS ? LIVE_LEADER : LIVE_NOT;
 }
 
-enum live live_of_target(const void *value, size_t length, enum tree_lock lock,
-                         const struct item *source)
-{
-    return lock == TREE_RESIGNED && source->length > 0 ? LIVE_LEADER : live_of(value, length, lock);
-}
-
 size_t live_report(const struct live_counts *counts)
 {
     static const char *const names[LIVE_KINDS_COUNT] = {[LIVE_RECORD] = "job records",
@@ -54,22 +48,16 @@ int live_settle(struct cell *cell, const char *path, enum tree_lock *lock)
     return EXIT_DONE;
 }
 
-int live_settle_all(struct cell *cell, struct nodes *n)
+int live_drop(struct cell *cell, struct nodes *n, bool keeps_records, struct live_counts *counts)
 {
     int code = EXIT_DONE;
-    for (size_t i = 0; code == EXIT_DONE && i < n->count; i++)
-        if (n->items[i].length > 0)
-            code = live_settle(cell, n->items[i].path, &n->items[i].lock);
-    return code;
-}
-
-int live_drop(struct cell *cell, struct nodes *n, struct live_counts *counts)
-{
-    int code = live_settle_all(cell, n);
     for (size_t i = 0; code == EXIT_DONE && i < n->count; i++) {
         struct item *item = &n->items[i];
+        if (item->length == 0)
+            continue;
+        code = live_settle(cell, item->path, &item->lock);
         enum live kind = live_of(item->value, item->length, item->lock);
-        if (kind == LIVE_NOT)
+        if (kind == LIVE_NOT || (kind == LIVE_RECORD && keeps_records))
             continue;
         counts->of[kind]++;
         item->implied = true;

@@ -14,9 +14,6 @@ struct live_counts {
 
 /* Whether the content is a job record or a leader's value. */
 enum live live_of(const void *value, size_t length, enum tree_lock lock);
-/* The same for a node that `source` would replace. An election without a leader stays empty. */
-enum live live_of_target(const void *value, size_t length, enum tree_lock lock,
-                         const struct item *source);
 /* Prints the counts on standard error, and returns their sum. */
 size_t live_report(const struct live_counts *counts);
 
@@ -24,10 +21,8 @@ size_t live_report(const struct live_counts *counts);
 
 /* Replaces TREE_MAY_LEAD with the cell's answer. */
 int live_settle(struct cell *cell, const char *path, enum tree_lock *lock);
-/* The same for all nodes that have content. */
-int live_settle_all(struct cell *cell, struct nodes *n);
-/* Drops and counts the job records and leaders' values of a sorted list from this cell. A parent
- * stays, as an implied node. */
-int live_drop(struct cell *cell, struct nodes *n, struct live_counts *counts);
+/* Drops and counts the leaders' values of a sorted list from this cell, and also its job records
+ * unless `keeps_records`. A parent stays, as an implied node. */
+int live_drop(struct cell *cell, struct nodes *n, bool keeps_records, struct live_counts *counts);
 
 #endif

@@ -4,10 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "libcoord/base/utf8.h"
 #include "tools/common/memory.h"
-
-enum { PATH_BYTES_MAX = 1024, NAME_BYTES_MAX = 255, LEVELS_MAX = 64 };
 
 static void item_release(struct item *item)
 {
@@ -57,25 +54,6 @@ bool nodes_within(const char *path, const char *top)
     size_t length = strlen(top);
     return strncmp(path, top, length) == 0 &&
            (length == 1 || path[length] == '\0' || path[length] == '/');
-}
-
-const char *nodes_check_path(const char *path)
-{
-    size_t length = strlen(path), levels = 0;
-    if (length > PATH_BYTES_MAX)
-        return "the path is longer than 1024 bytes";
-    for (size_t at = 0, step; at < length; at += step) {
-        uint32_t code;
-        step = utf8_decode(path + at, length - at, &code);
-        if (step == 0)
-            return "the path is not UTF-8";
-        if (code < ' ' || (code >= 0x7f && code <= 0x9f))
-            return "the path has a control character";
-        if (code == '/' && strcspn(path + at + 1, "/") > NAME_BYTES_MAX)
-            return "the path has a component longer than 255 bytes";
-        levels += code == '/';
-    }
-    return levels > LEVELS_MAX ? "the path has more than 64 levels" : NULL;
 }
 
 void nodes_drop_unwanted(struct nodes *n)
@@ -134,7 +112,7 @@ static int to_path(const void *path, const void *item)
 
 struct item *nodes_find(const struct nodes *n, const char *path)
 {
-    return bsearch(path, n->items, n->count, sizeof(*n->items), to_path);
+    return n->count == 0 ? NULL : bsearch(path, n->items, n->count, sizeof(*n->items), to_path);
 }
 
 bool nodes_is_parent(const struct nodes *n, size_t index)

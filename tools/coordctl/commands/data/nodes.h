@@ -19,8 +19,12 @@ struct item {
     bool ephemeral;
     bool transient; /* in the cell it exists only for a lock */
     bool implied;   /* the file says that it exists, but gives no content */
-    bool zookeeper; /* in a ZooKeeper tree; false if that is unknown */
-    bool unwanted;  /* nodes_drop_unwanted removes it */
+    bool hollow; /* a directory without any file, as git leaves a submodule that it has skipped */
+    bool kept;   /* a directory whose .gitkeep says that it may be empty */
+    bool only_if_needed;    /* it is created only as the parent of a new node, and never pinned */
+    bool may_lack_children; /* the list may lack some, so none of its children is deleted */
+    bool zookeeper;         /* in a ZooKeeper tree; false if that is unknown */
+    bool unwanted;          /* nodes_drop_unwanted removes it */
     enum tree_lock lock;
 };
 
@@ -37,8 +41,6 @@ int nodes_compare(const char *a, const char *b);
 void nodes_sort(struct nodes *n);
 /* Whether `path` is `top` or lies below it. */
 bool nodes_within(const char *path, const char *top);
-/* Returns NULL, or why the cell would not create a node at this absolute path (N1). */
-const char *nodes_check_path(const char *path);
 void nodes_drop_unwanted(struct nodes *n);
 /* Returns how many there were. */
 size_t nodes_drop_ephemerals(struct nodes *n);
@@ -50,10 +52,11 @@ void nodes_cut_to_parent(char *path);
 /* The new path of a node when its ancestor `from` becomes `to`. The caller frees it. */
 char *nodes_moved_path(const char *path, const char *from, const char *to);
 
+/* Needs a sorted list. NULL if there is none. */
+struct item *nodes_find(const struct nodes *n, const char *path);
+
 /* These need a sorted list that is not empty. */
 
-/* NULL if there is none. */
-struct item *nodes_find(const struct nodes *n, const char *path);
 bool nodes_is_parent(const struct nodes *n, size_t index);
 /* Adds implied nodes until the list is one subtree. Its top is then the first item. */
 void nodes_connect(struct nodes *n);

@@ -5,6 +5,6 @@
 #include "tools/coordctl/cli/arguments.h"
 
 extern const struct option_row option_dry_run, option_overwrite, option_bytes, option_subtree,
-    option_always_subtree, option_prefix;
+    option_always_subtree, option_prefix, option_trim, option_accept_rights;
 
 #endif

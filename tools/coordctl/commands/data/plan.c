@@ -4,8 +4,10 @@
  * for each node. Without --delete, the targets are read one by one if a listing would be mostly of
  * other nodes, or if it hides a child, which may be a target. */
 #include "tools/coordctl/commands/data/plan.h"
+#include "libcoord/base/path_rule.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "tools/common/memory.h"
 #include "tools/common/text.h"
@@ -14,63 +16,115 @@
 struct planner {
     struct plan *p;
     struct cell *cell;
-    enum live *skips; /* owned; for each node of the source, why it is left out */
-    struct nodes
-        extra; /* the nodes that the source lacks, without contents; `unwanted` ones stay */
+    /* The nodes that the source lacks, without contents. The `unwanted` ones stay. */
+    struct nodes extra;
     bool lacks_targets; /* the listings may have missed some */
-    struct live_counts skipped;
 };
 
-static enum plan_action decide(const struct plan *p, const struct item *item, bool is_parent,
-                               const struct walk_node *found)
+void plan_count_skipped(struct plan *p, enum live kind, size_t count)
 {
-    if (found->stat->owner_session != 0)
+    if (kind == LIVE_NOT)
+        return;
+    p->skipped.of[kind] += count;
+    p->counts[PLAN_SKIP] += count;
+}
+
+static bool is_record(const struct item *item)
+{
+    return live_of(item->value, item->length, TREE_FREE) == LIVE_RECORD;
+}
+
+static enum plan_action decide(const struct plan *p, const struct item *item, bool is_parent,
+                               const struct item *found)
+{
+    bool empties_implied = p->folder != NULL && p->deletes && found->lock < TREE_LOCKED;
+    if (found->ephemeral)
         return p->skips_existing && !is_parent ? PLAN_SKIP : PLAN_OWNED;
-    if ((item->implied && (!p->empties_implied || item->lock >= TREE_LOCKED)) ||
-        item_has_value(item, found->value, found->length))
+    if ((item->implied && !empties_implied) || item_has_value(item, found->value, found->length))
         return PLAN_UNCHANGED;
     if (p->skips_existing)
         return PLAN_SKIP;
-    return p->overwrites ? PLAN_UPDATE : PLAN_CONFLICT;
+    /* A job that has recorded nothing has left an empty node. */
+    return p->overwrites || (found->length == 0 && is_record(item)) ? PLAN_UPDATE : PLAN_CONFLICT;
 }
 
-static void compare(struct planner *k, struct item *item, const struct walk_node *found)
+/* Returns why the target must not get the item's content. */
+static enum live protection_of(const struct item *item, enum plan_action action,
+                               const struct item *found)
 {
-    size_t index = (size_t)(item - k->p->nodes.items);
-    bool is_parent = nodes_is_parent(&k->p->nodes, index);
-    item->generation = found->stat->content_generation;
-    item->lock = walk_lock(found->stat);
-    enum plan_action action = k->p->actions[index] = decide(k->p, item, is_parent, found);
-    if (k->skips[index] == LIVE_NOT && action != PLAN_OWNED &&
-        (action != PLAN_UNCHANGED || item->length > 0))
-        k->skips[index] = live_of_target(found->value, found->length, item->lock, item);
+    if (action == PLAN_OWNED ||
+        (action == PLAN_UNCHANGED && (item->length == 0 || is_record(item))))
+        return LIVE_NOT;
+    if (found->lock >= TREE_LOCKED && is_record(item)) /* the running job writes its own */
+        return LIVE_RECORD;
+    return live_of(found->value, found->length, found->lock);
+}
+
+static void compare(struct plan *p, struct item *item, const struct item *found)
+{
+    size_t index = (size_t)(item - p->nodes.items);
+    bool is_parent = nodes_is_parent(&p->nodes, index);
+    item->generation = found->generation;
+    item->lock = found->lock;
+    enum plan_action action = p->actions[index] = decide(p, item, is_parent, found);
+    if (p->skips[index] == LIVE_NOT)
+        p->skips[index] = protection_of(item, action, found);
     /* A child or new content keeps it anyway. */
     item->transient =
-        found->stat->transient && !is_parent && (action != PLAN_UPDATE || item->length == 0);
+        found->transient && !is_parent && (action != PLAN_UPDATE || item->length == 0);
+    p->has_transient_parent |= found->transient && is_parent;
 }
 
-static void note_extra(struct planner *k, const struct walk_node *found)
+enum live plan_use_of(const struct item *found)
 {
-    enum tree_lock lock = walk_lock(found->stat);
-    enum live kind = live_of(found->value, found->length, lock);
-    if (found->stat->owner_session != 0)
-        kind = LIVE_EPHEMERAL;
-    else if (kind == LIVE_NOT && lock >= TREE_LOCKED)
-        kind = LIVE_LOCKED;
+    if (found->ephemeral)
+        return LIVE_EPHEMERAL;
+    enum live kind = live_of(found->value, found->length, found->lock);
+    return kind == LIVE_NOT && found->lock >= TREE_LOCKED ? LIVE_LOCKED : kind;
+}
+
+static void note_extra(struct planner *k, const struct item *found)
+{
+    enum live kind = plan_use_of(found);
     struct item *item = nodes_add(&k->extra, found->path, "", 0);
-    item->generation = found->stat->content_generation;
-    item->unwanted = kind != LIVE_NOT;
-    k->skipped.of[kind] += item->unwanted;
+    item->generation = found->generation;
+    /* The cell deletes a transient parent with the last lock below it. */
+    item->unwanted = kind != LIVE_NOT || (found->transient && found->length == 0);
+    plan_count_skipped(k->p, kind, 1);
 }
 
-static void visit(void *context, const struct walk_node *found)
+static void take_target(struct planner *k, const struct item *found)
 {
-    struct planner *k = context;
     struct item *item = nodes_find(&k->p->nodes, found->path);
-    if (item != NULL)
-        compare(k, item, found);
+    bool is_spared = k->p->spares_zookeeper && found->zookeeper;
+    if (is_spared && k->p->spared == NULL)
+        k->p->spared = memory_join(found->path, "", "");
+    if (is_spared && item != NULL)
+        k->p->actions[item - k->p->nodes.items] = PLAN_SKIP;
+    else if (is_spared)
+        nodes_add(&k->extra, found->path, "", 0)->unwanted = true;
+    else if (item != NULL)
+        compare(k->p, item, found);
     else if (k->p->deletes)
         note_extra(k, found);
+}
+
+struct item plan_item_of(const struct walk_node *node)
+{
+    return (struct item){.path = (char *)node->path,
+                         .value = (char *)node->value,
+                         .length = node->length,
+                         .generation = node->stat->content_generation,
+                         .ephemeral = node->stat->owner_session != 0,
+                         .transient = node->stat->transient,
+                         .zookeeper = node->stat->zookeeper,
+                         .lock = walk_lock(node->stat)};
+}
+
+static void visit(void *context, const struct walk_node *node)
+{
+    const struct item found = plan_item_of(node);
+    take_target(context, &found);
 }
 
 static bool has_targets_below(void *context, const struct walk_node *found)
@@ -94,7 +148,7 @@ static int read_listings(struct planner *k)
 {
     struct tree unreadable = {0};
     struct problem why;
-    char *top = walk_address(k->p->nodes.items[0].path);
+    char *top = walk_address(k->p->top != NULL ? k->p->top : k->p->nodes.items[0].path);
     const struct walk w = {.bytes_max = SIZE_MAX,
                            .visit = visit,
                            .enters = k->p->deletes ? NULL : has_targets_below,
@@ -126,54 +180,92 @@ static int read_targets(struct planner *k)
     return code;
 }
 
-/* Checks the source, and plans to create all of it but its job records. */
-static int take_source(struct planner *k)
+static int read_cell(struct planner *k)
 {
-    struct plan *p = k->p;
-    bool is_empty = true;
-    k->skipped.of[LIVE_EPHEMERAL] = nodes_drop_ephemerals(&p->nodes);
+    bool lists = k->p->deletes || k->p->nodes.count > WALK_REQUESTS_MAX;
+    int code = lists ? read_listings(k) : EXIT_DONE;
+    return code == EXIT_DONE && (!lists || k->lacks_targets) ? read_targets(k) : code;
+}
+
+/* Checks the source, and plans to create all of it. A job record counts only at its own path:
+ * elsewhere it would tell another job that its work is done. */
+static int take_source(struct plan *p)
+{
+    plan_count_skipped(p, LIVE_EPHEMERAL, nodes_drop_ephemerals(&p->nodes));
+    p->is_empty = true;
+    p->source_count = p->nodes.count;
     p->actions = memory_resize(NULL, p->nodes.count, sizeof(*p->actions));
-    k->skips = memory_resize(NULL, p->nodes.count, sizeof(*k->skips));
+    p->skips = memory_resize(NULL, p->nodes.count, sizeof(*p->skips));
     for (size_t i = 0; i < p->nodes.count; i++) {
         struct item *item = &p->nodes.items[i];
-        const char *wrong = nodes_check_path(item->path);
+        const char *wrong = path_flaw(item->path);
         if (wrong != NULL)
-            return text_fail(EXIT_USAGE, "%s: %s", item->path, wrong);
+            return text_fail(EXIT_USAGE, "%s: the path %s", item->path, wrong);
+        bool is_leaf = i > 0 && !nodes_is_parent(&p->nodes, i);
         p->actions[i] = PLAN_CREATE;
-        k->skips[i] = live_of(item->value, item->length, TREE_FREE);
-        if (k->skips[i] != LIVE_NOT)
+        p->skips[i] = p->is_moved && is_record(item) ? LIVE_RECORD : LIVE_NOT;
+        if (p->skips[i] != LIVE_NOT)
             item->length = 0; /* its children may need the node */
-        else if (!item->implied && (item->length > 0 || (i > 0 && !nodes_is_parent(&p->nodes, i))))
-            is_empty = false;
+        else if (item->length > 0 || (is_leaf && (!item->implied || item->kept)))
+            p->is_empty = false;
     }
-    if (is_empty && p->deletes)
-        return text_fail(EXIT_REFUSED, "the source is empty, so --delete would delete every node; "
-                                       "nothing was written; use rm -r for that");
     return EXIT_DONE;
 }
 
-static int skip_live(struct planner *k)
+static int skip_live(struct plan *p, struct cell *cell)
 {
-    struct plan *p = k->p;
     for (size_t i = 0; i < p->nodes.count; i++) {
         struct item *item = &p->nodes.items[i];
         bool replaces = p->actions[i] == PLAN_UPDATE || p->actions[i] == PLAN_CONFLICT;
-        if (replaces && k->skips[i] == LIVE_NOT) {
-            int code = live_settle(k->cell, item->path, &item->lock);
+        if (replaces && p->skips[i] == LIVE_NOT) {
+            int code = live_settle(cell, item->path, &item->lock);
             if (code != EXIT_DONE)
                 return code;
-            k->skips[i] = live_of("", 0, item->lock);
+            p->skips[i] = live_of("", 0, item->lock);
         }
         bool is_needed = nodes_is_parent(&p->nodes, i) &&
                          (p->actions[i] == PLAN_CREATE || p->actions[i] == PLAN_OWNED);
-        k->skipped.of[k->skips[i]] += k->skips[i] != LIVE_NOT;
-        item->transient &= k->skips[i] == LIVE_NOT;
-        if (k->skips[i] != LIVE_NOT && !is_needed)
+        plan_count_skipped(p, p->skips[i], 1);
+        item->transient &= p->skips[i] == LIVE_NOT;
+        if (p->skips[i] != LIVE_NOT && !is_needed)
             p->actions[i] = PLAN_SKIP;
         else
             p->counts[p->actions[i]]++;
     }
     return EXIT_DONE;
+}
+
+/* Leaves out what the source has only for the sake of its descendants, if none of them is new. */
+static void skip_unneeded(struct plan *p)
+{
+    const char *created = NULL; /* the next one; a descendant, if the node has a new one */
+    for (size_t i = p->nodes.count; i-- > 0;) {
+        struct item *item = &p->nodes.items[i];
+        item->transient &= !item->only_if_needed;
+        if (p->actions[i] != PLAN_CREATE)
+            continue;
+        if (!item->only_if_needed || (created != NULL && nodes_within(created, item->path))) {
+            created = item->path;
+            continue;
+        }
+        p->actions[i] = PLAN_SKIP;
+        p->counts[PLAN_CREATE]--;
+        p->counts[PLAN_SKIP]++;
+    }
+}
+
+/* Returns the nearest ancestor of `below` that the source has, or NULL. */
+static const struct item *source_above(const struct plan *p, const char *below)
+{
+    const struct nodes source = {p->nodes.items, p->source_count};
+    char *path = memory_join(below, "", "");
+    const struct item *above = NULL;
+    while (above == NULL && strcmp(path, "/") != 0) {
+        nodes_cut_to_parent(path);
+        above = nodes_find(&source, path);
+    }
+    free(path);
+    return above;
 }
 
 static void append_deletions(struct planner *k)
@@ -184,7 +276,9 @@ static void append_deletions(struct planner *k)
     p->actions = memory_resize(p->actions, p->nodes.count + k->extra.count, sizeof(*p->actions));
     for (size_t i = k->extra.count; i-- > 0;) {
         const struct item *item = &k->extra.items[i];
-        if (item->unwanted || (kept != NULL && nodes_within(kept, item->path))) {
+        const struct item *above = source_above(p, item->path);
+        if (item->unwanted || (above != NULL && above->may_lack_children) ||
+            (kept != NULL && nodes_within(kept, item->path))) {
             kept = item->path;
             continue;
         }
@@ -194,28 +288,84 @@ static void append_deletions(struct planner *k)
     }
 }
 
-int plan_make(struct plan *p, struct cell *cell)
+void plan_move(struct plan *p, const char *to)
+{
+    p->is_moved =
+        p->folder != NULL || (p->nodes.count > 0 && strcmp(p->nodes.items[0].path, to) != 0);
+    nodes_move(&p->nodes, to);
+}
+
+int plan_make(struct plan *p, struct cell *cell, const struct nodes *snapshot)
 {
     struct planner k = {.p = p, .cell = cell};
-    int code = take_source(&k);
-    bool lists = p->deletes || p->nodes.count > WALK_REQUESTS_MAX;
-    if (code == EXIT_DONE && lists)
-        code = read_listings(&k);
-    if (code == EXIT_DONE && (!lists || k.lacks_targets))
-        code = read_targets(&k);
+    int code = take_source(p);
+    if (code != EXIT_DONE)
+        return code;
+    for (size_t i = 0; snapshot != NULL && i < snapshot->count; i++)
+        take_target(&k, &snapshot->items[i]);
+    if (snapshot == NULL && (p->nodes.count > 0 || p->top != NULL))
+        code = read_cell(&k);
     if (code == EXIT_DONE)
-        code = skip_live(&k);
+        code = skip_live(p, cell);
     if (code == EXIT_DONE) {
+        skip_unneeded(p);
         append_deletions(&k);
-        p->counts[PLAN_SKIP] += live_report(&k.skipped);
     }
     nodes_release(&k.extra);
-    free(k.skips);
     return code;
+}
+
+/* Returns a hollow directory below the top that would lose children, or NULL. */
+static const struct item *find_hollowed(const struct plan *p)
+{
+    for (size_t i = p->nodes.count; i-- > p->source_count;) {
+        const struct item *above = source_above(p, p->nodes.items[i].path);
+        if (above != NULL && above != p->nodes.items && above->hollow)
+            return above;
+    }
+    return NULL;
+}
+
+bool plan_check_deletions(const struct plan *p, struct problem *why)
+{
+    const struct item *hollow = p->folder != NULL ? find_hollowed(p) : NULL;
+    if (hollow != NULL) {
+        const char *name = hollow->path + strlen(p->nodes.items[0].path);
+        return problem_set(why,
+                           "%s%s%s: the directory is empty, so --delete would delete the children "
+                           "of %s; if it is a submodule, run 'git submodule update --init "
+                           "--recursive', and if it is meant to be empty, put a .gitkeep into it",
+                           p->folder, p->folder[strlen(p->folder) - 1] == '/' ? "" : "/",
+                           name + (name[0] == '/'), hollow->path);
+    }
+    return !p->deletes || !p->is_empty ||
+           problem_set(why, "the source is empty, so --delete would delete every node; use rm -r "
+                            "for that");
+}
+
+size_t plan_changes_count(const struct plan *p)
+{
+    return p->counts[PLAN_CREATE] + p->counts[PLAN_UPDATE] + p->counts[PLAN_DELETE];
+}
+
+char *plan_changed_top(const struct plan *p)
+{
+    char *top = NULL;
+    for (size_t i = 0; i < p->nodes.count; i++) {
+        if (p->actions[i] > PLAN_DELETE)
+            continue;
+        if (top == NULL)
+            top = memory_join(p->nodes.items[i].path, "", "");
+        while (!nodes_within(p->nodes.items[i].path, top))
+            nodes_cut_to_parent(top);
+    }
+    return top;
 }
 
 void plan_release(struct plan *p)
 {
     nodes_release(&p->nodes);
     free(p->actions);
+    free(p->skips);
+    free(p->spared);
 }

@@ -13,7 +13,7 @@
 #include "tools/common/text.h"
 #include "tools/common/walk.h"
 #include "tools/coordctl/cli/command.h"
-#include "tools/coordctl/shell/words.h"
+#include "tools/coordctl/commands/data/nearest.h"
 
 enum { ZOOKEEPER_READ = 1 };
 
@@ -21,12 +21,13 @@ enum { ZOOKEEPER_READ = 1 };
 struct side {
     struct cell *cell;
     const char *path;
-    coord_acl_listing *nearest; /* owned */
+    const struct nearest *nearest; /* borrowed; as the caller sees it */
 };
 
 struct move {
     struct side from, to;
     struct nodes principals; /* their names, as paths */
+    struct nodes *gainers;   /* borrowed; likewise, those that have been named for any node */
     char *unseen; /* owned; a list above only the new path that we may not read, or NULL */
 };
 
@@ -38,19 +39,15 @@ static int ask(const struct side *s, const char *path, const char *who, coord_ac
     return error == COORD_OK ? EXIT_DONE : cell_refused(s->cell, path, error);
 }
 
-/* The path of the nearest list, also if we may not read that; NULL if there is none. */
-static const char *list_of(const coord_acl_listing *l)
-{
-    return l->count > 0 ? l->lists[0].path : l->by_list;
-}
-
-static void add_principal(struct nodes *principals, const char *pattern)
+/* Returns whether it is new. */
+static bool add_principal(struct nodes *principals, const char *pattern)
 {
     const char *name = strcmp(pattern, "known") == 0 ? "*" : pattern;
     for (size_t i = 0; i < principals->count; i++)
         if (strcmp(principals->items[i].path, name) == 0)
-            return;
+            return false;
     nodes_add(principals, name, "", 0);
+    return true;
 }
 
 static int gather(struct move *m, const struct side *s)
@@ -60,7 +57,7 @@ static int gather(struct move *m, const struct side *s)
     for (bool more = true; more;) {
         coord_acl_listing *l = NULL;
         code = ask(s, path, s->nearest->who, &l); /* by name, we may ask about ourselves anywhere */
-        const char *list = code == EXIT_DONE ? list_of(l) : NULL;
+        const char *list = code == EXIT_DONE ? nearest_path(l) : NULL;
         more = list != NULL && strcmp(list, "/") != 0;
         for (size_t i = 0; list != NULL && l->count > 0 && i < l->lists[0].entries_count; i++)
             add_principal(&m->principals, l->lists[0].entries[i].who);
@@ -77,55 +74,57 @@ static int gather(struct move *m, const struct side *s)
     return code;
 }
 
-/* Returns a command that gives the new path the list of the old one. The caller frees it. */
-static char *remedy(const struct move *m)
+/* Names each principal once, with the first node that it would gain. */
+static void note_gain(const struct move *m, const char *who, const char *reason)
 {
-    static const char *const rights[] = {"=none", "=read", "=lock", "=write", "=admin"};
-    const coord_acl_listing *l = m->from.nearest;
-    char *word = words_quote(cell_spell(m->to.cell, m->to.path), 0);
-    char *line = memory_join("coordctl acl set ", word, "");
-    free(word);
-    for (size_t i = 0; l->count > 0 && i < l->lists[0].entries_count; i++) {
-        const coord_acl_entry *entry = &l->lists[0].entries[i];
-        char *plain = memory_join(entry->who, rights[entry->right], ""), *old = line;
-        word = words_quote(plain, 0);
-        line = memory_join(old, " ", word);
-        free(old);
-        free(word);
-        free(plain);
+    if (add_principal(m->gainers, who))
+        text_message("%s: %s would gain the right to read it at %s, %s", m->from.path, who,
+                     m->to.path, reason);
+}
+
+static void note_gain_by_list(const struct move *m, const char *who, const struct nearest *gain)
+{
+    char *reason = gain->by_list != NULL ? memory_join("by the access list of ", gain->by_list, "")
+                                         : memory_join("which no access list covers", "", "");
+    note_gain(m, strcmp(who, "*") == 0 ? "known" : who, reason);
+    free(reason);
+}
+
+static bool is_shut_out(const struct nearest *n)
+{
+    return n->error == COORD_OK && n->right == COORD_RIGHT_NONE;
+}
+
+static void ask_about(struct nearest *n, const char *path, const char *who)
+{
+    n->path = memory_join(path, "", "");
+    n->asked_of = who;
+}
+
+/* Sets *is_protected if one of them may not read the node now. */
+static int check_principals(const struct move *m, bool *is_protected)
+{
+    size_t count = m->principals.count;
+    struct nearest *before = nearest_new(count), *after = nearest_new(count);
+    int code = EXIT_DONE;
+    for (size_t i = 0; i < count; i++)
+        ask_about(&before[i], m->from.path, m->principals.items[i].path);
+    nearest_ask(m->from.cell, before, count);
+    for (size_t i = 0; i < count; i++)
+        if (is_shut_out(&before[i]))
+            ask_about(&after[i], m->to.path, before[i].asked_of);
+    nearest_ask(m->to.cell, after, count);
+    for (size_t i = 0; code == EXIT_DONE && i < count; i++) {
+        code = nearest_check(m->from.cell, &before[i]);
+        if (!is_shut_out(&before[i]))
+            continue;
+        *is_protected = true;
+        code = nearest_check(m->to.cell, &after[i]);
+        if (code == EXIT_DONE && !is_shut_out(&after[i]))
+            note_gain_by_list(m, after[i].asked_of, &after[i]);
     }
-    return line;
-}
-
-static int refuse(const struct move *m, const char *who, const coord_acl_listing *gain)
-{
-    const char *name = strcmp(who, "*") == 0 ? "known" : who;
-    if (gain->right == COORD_RIGHT_ADMIN && gain->by_list != NULL &&
-        strcmp(gain->by_list, m->to.path) != 0)
-        return text_fail(EXIT_REFUSED,
-                         "%s: %s would gain the right to read it at %s, as an admin of %s; choose "
-                         "another path, or first set a list for %s that lets them read",
-                         m->from.path, name, m->to.path, gain->by_list, m->from.path);
-    char *command = remedy(m);
-    text_message("%s: %s would gain the right to read it, because the access list of %s does not "
-                 "come along; set one for %s first: %s",
-                 m->from.path, name, list_of(m->from.nearest), m->to.path, command);
-    free(command);
-    return EXIT_REFUSED;
-}
-
-static int check_principal(const struct move *m, const char *who, bool *ret_is_shut_out)
-{
-    coord_acl_listing *before = NULL, *after = NULL;
-    int code = ask(&m->from, m->from.path, who, &before);
-    bool is_shut_out = code == EXIT_DONE && before->right == COORD_RIGHT_NONE;
-    if (is_shut_out)
-        code = ask(&m->to, m->to.path, who, &after);
-    if (is_shut_out && code == EXIT_DONE && after->right != COORD_RIGHT_NONE)
-        code = refuse(m, who, after);
-    coord_acl_listing_free(before);
-    coord_acl_listing_free(after);
-    *ret_is_shut_out |= is_shut_out;
+    nearest_free(before, count);
+    nearest_free(after, count);
     return code;
 }
 
@@ -137,26 +136,26 @@ static int compare_lists(struct move *m)
     int code = gather(m, &m->from);
     if (code == EXIT_DONE)
         code = gather(m, &m->to);
-    for (size_t i = 0; code == EXIT_DONE && i < m->principals.count; i++)
-        code = check_principal(m, m->principals.items[i].path, &is_protected);
+    if (code == EXIT_DONE)
+        code = check_principals(m, &is_protected);
     if (code != EXIT_DONE || !is_protected || m->unseen == NULL)
         return code;
-    return text_fail(EXIT_REFUSED,
-                     "%s: the admins of %s could read it at %s, and you may not see who they are; "
-                     "ask one of them to run this command, or use export and import",
-                     m->from.path, m->unseen, m->to.path);
+    char *admins = memory_join("the admins of ", m->unseen, "");
+    note_gain(m, admins, "unless they have it now; you may not see who they are");
+    free(admins);
+    return EXIT_DONE;
 }
 
 /* A node that has no list of its own at either path has the readers of its parent. */
 static int check_lists(struct move *m, bool has_checked_parent)
 {
-    int code = ask(&m->from, m->from.path, NULL, &m->from.nearest);
-    if (code != EXIT_DONE || list_of(m->from.nearest) == NULL) /* everybody may read it */
+    int code = nearest_check(m->from.cell, m->from.nearest);
+    if (code != EXIT_DONE || m->from.nearest->list == NULL) /* everybody may read it */
         return code;
-    code = ask(&m->to, m->to.path, NULL, &m->to.nearest);
+    code = nearest_check(m->to.cell, m->to.nearest);
     if (code != EXIT_DONE)
         return code;
-    const char *old = list_of(m->from.nearest), *new = list_of(m->to.nearest);
+    const char *old = m->from.nearest->list, *new = m->to.nearest->list;
     if (new != NULL && m->from.cell == m->to.cell &&strcmp(old, new) == 0)
         return EXIT_DONE;
     bool has_own = strcmp(old, m->from.path) == 0 || (new != NULL &&strcmp(new, m->to.path) == 0);
@@ -201,12 +200,11 @@ static int check_acls(const struct move *m)
         code = read_acl(&m->to, &new);
     for (size_t i = 0; code == EXIT_DONE && old != NULL && new != NULL &&i < new->acl_count; i++) {
         const coord_znode_acl *e = &new->acl[i];
-        if ((e->perms & ZOOKEEPER_READ) != 0 && !lets_read(old, e))
-            code = text_fail(EXIT_REFUSED,
-                             "%s: %s:%s would gain the right to read it, because a node of a "
-                             "ZooKeeper tree would lose its ACL; create %s with that ACL first, "
-                             "and use cp --overwrite",
-                             m->from.path, e->scheme, e->id, m->to.path);
+        if ((e->perms & ZOOKEEPER_READ) == 0 || lets_read(old, e))
+            continue;
+        char *who = memory_join(e->scheme, ":", e->id);
+        note_gain(m, who, "because a node of a ZooKeeper tree would lose its ACL");
+        free(who);
     }
     coord_znode_free(old);
     coord_znode_free(new);
@@ -214,24 +212,37 @@ static int check_acls(const struct move *m)
 }
 
 int readers_check(struct cell *source, const char *from, struct cell *target, const char *to,
-                  const struct nodes *n)
+                  const struct nodes *n, bool *ret_has_gain)
 {
+    struct nodes gainers = {0};
+    struct nearest *old = nearest_new(n->count), *moves = nearest_new(n->count);
     int code = EXIT_DONE;
+    for (size_t i = 0; i < n->count; i++)
+        ask_about(&old[i], n->items[i].path, NULL);
+    nearest_ask(source, old, n->count);
+    for (size_t i = 0; i < n->count; i++)
+        if (old[i].list != NULL)
+            moves[i].path = nodes_moved_path(n->items[i].path, from, to);
+    nearest_ask(target, moves, n->count);
     for (size_t i = 0; code == EXIT_DONE && i < n->count; i++) {
         const struct item *item = &n->items[i];
         char *moved = nodes_moved_path(item->path, from, to);
         char *parent = memory_join(item->path, "", "");
-        struct move m = {.from = {source, item->path, NULL}, .to = {target, moved, NULL}};
+        struct move m = {.from = {source, item->path, &old[i]},
+                         .to = {target, moved, &moves[i]},
+                         .gainers = &gainers};
         nodes_cut_to_parent(parent);
         code = check_lists(&m, i > 0 && nodes_find(n, parent) != NULL);
         if (code == EXIT_DONE && item->zookeeper)
             code = check_acls(&m);
-        coord_acl_listing_free(m.from.nearest);
-        coord_acl_listing_free(m.to.nearest);
         nodes_release(&m.principals);
         free(m.unseen);
         free(parent);
         free(moved);
     }
+    *ret_has_gain = gainers.count > 0;
+    nodes_release(&gainers);
+    nearest_free(old, n->count);
+    nearest_free(moves, n->count);
     return code;
 }

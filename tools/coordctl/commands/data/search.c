@@ -222,6 +222,7 @@ static const struct command rows[] = {
               .options = {&option_name, &option_ignore_case, &option_only_ephemeral, &option_locked,
                           &option_newer}},
      .shell = SHELL_PAGED | SHELL_HERE,
+     .is_span = true,
      .run = data_find},
     {.name = "grep",
      .summary = "search the contents of a subtree",
@@ -234,6 +235,7 @@ static const struct command rows[] = {
               .options = {&option_ignore_case, &option_fixed, &option_paths, &option_numbers,
                           &option_always_subtree}},
      .shell = SHELL_PAGED | SHELL_HERE,
+     .is_span = true,
      .run = data_grep},
 };
 

@@ -2,10 +2,11 @@
 #define _GNU_SOURCE
 #include "tools/coordctl/commands/health/candidate.h"
 
-#include <semaphore.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "libcoord/src/api/cause.h"
+#include "tools/common/arrivals.h"
 #include "tools/common/text.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/cli/signals.h"
@@ -23,10 +24,11 @@ struct candidate {
     int64_t end_ms;            /* of --wait; INT64_MAX: none */
     bool is_told;              /* to end, by a signal */
 
-    /* The library's thread sets these, and then posts `answered`. */
-    sem_t answered;
+    /* The library's thread sets these, and then notes `answered`. */
+    struct arrivals answered;
     coord_error error;
     char detail[256];
+    unsigned cause;
     coord_election *election; /* owned, or NULL */
 };
 
@@ -68,7 +70,8 @@ static void on_answer(void *context, const coord_result *result)
     c->error = result->error;
     c->election = result->election;
     snprintf(c->detail, sizeof(c->detail), "%s", result->detail);
-    sem_post(&c->answered);
+    c->cause = detail_cause();
+    arrivals_note(&c->answered);
     signals_wake();
 }
 
@@ -77,12 +80,13 @@ static void campaign(struct candidate *c)
 {
     const char *path = c->a->operands[0], *value = option_text(c->a, &option_value);
     const coord_lock_options options = hold_options(c->a);
+    arrivals_begin(&c->answered);
     coord_error error = coord_campaign_with_async(c->cell->session, path, value, strlen(value),
                                                   &options, wait_left_ms(c), on_answer, c);
     if (error != COORD_OK)
         on_answer(c, &(coord_result){.error = error, .detail = coord_error_detail()});
     bool is_silent = isatty(STDERR_FILENO);
-    for (int64_t since_ms = signals_now_ms(); sem_trywait(&c->answered) != 0;) {
+    for (int64_t since_ms = signals_now_ms(); !arrivals_has_any(&c->answered);) {
         if (c->is_told || !is_fit(c)) {
             coord_cancel(c->cell->session, c);
         } else if (is_silent && signals_now_ms() - since_ms >= SILENT_MS) {
@@ -91,6 +95,7 @@ static void campaign(struct candidate *c)
         }
         pause_for(c, is_silent ? SILENT_MS : -1);
     }
+    arrivals_await(&c->answered, 1);
 }
 
 /* The last pass may be an interval old, and a standby can have lost its data since. */
@@ -112,12 +117,12 @@ static int win(struct candidate *c)
         if (c->error == COORD_OK)
             (void)coord_resign(c->election, c->cell->deadline_ms);
         else if (c->error != COORD_ERR_CANCELLED && !must_end(c))
-            return hold_not_acquired(c->cell, path, c->error, c->detail);
+            return hold_not_acquired(c->cell, path, c->error, c->detail, c->cause);
         atomic_store(&c->cell->lock_taken, false); /* it spoke of the lock that was given back */
     }
     if (must_end(c))
         return hold_not_acquired(c->cell, path,
-                                 c->is_told ? COORD_ERR_CANCELLED : COORD_ERR_EXPIRED, "");
+                                 c->is_told ? COORD_ERR_CANCELLED : COORD_ERR_EXPIRED, "", 0);
     return text_fail(EXIT_NOT_ACQUIRED, "%s: not acquired: the check does not pass", path);
 }
 
@@ -131,11 +136,9 @@ int candidate_win(struct cell *cell, const struct arguments *a, coord_election *
     int code = hold_check_cell(cell, a); /* an unfit candidate would hide a wrong path for ever */
     if (code != EXIT_DONE)
         return code;
-    sem_init(&c.answered, 0, 0);
     c.checker = checker_start_for_candidate(a);
     code = win(&c);
     checker_stop(c.checker);
-    sem_destroy(&c.answered);
     if (code == EXIT_DONE)
         *ret = c.election;
     return code;

@@ -3,6 +3,7 @@
 #include "tools/coordctl/commands/health/checker.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -10,15 +11,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "libcoord/base/check.h"
+#include "tools/common/disk.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
+#include "tools/coordctl/cli/check_process.h"
 #include "tools/coordctl/cli/notice.h"
 #include "tools/coordctl/cli/signals.h"
-#include "tools/coordctl/commands/health/runner.h"
 
 const struct option_row option_health_check = {
     .name = "check",
@@ -42,13 +43,10 @@ const struct option_row option_start_period = {
     .kind = OPTION_DURATION,
     .argument = "DURATION",
     .help = "ignore a new leader's failures this long, or until its\n"
-            "check first passes (default 30s)",
-    .default_ms = 30000,
+            "check first passes (default 5m)",
+    .default_ms = 300000,
     .maximum_ms = UNITS_DURATION_MS_MAX,
     .needs = &option_health_check};
-
-/* A runner that needs this much longer than its check may take is stopped or stuck. */
-enum { RUNNER_LATE_MS = RUNNER_SWEEP_MS + 750 };
 
 struct checker {
     const char *command, *subject; /* borrowed from the arguments */
@@ -57,9 +55,10 @@ struct checker {
     pthread_t thread;
     int bell; /* an eventfd that ends a wait of the thread */
 
-    /* Only the thread uses these two. */
+    /* Only the thread uses these three. */
     struct verdict verdict;
-    int runner; /* its socket, or -1 */
+    struct check_process process;
+    bool is_starting; /* a leader whose check has not passed yet */
 
     _Atomic enum verdict_kind shown;
     atomic_uint asked_count, confirmed_count; /* see checker_confirm */
@@ -86,42 +85,48 @@ static bool await(const struct checker *c, int fd, int64_t end_ms)
     return sources[0].revents != 0;
 }
 
-/* The runner's end of the socket closes when its check is dead. */
-static void dismiss_runner(struct checker *c)
+/* The process gets none of our streams, because it may outlive us. Returns 0 or an errno. */
+static int start_process(struct checker *c)
 {
-    if (c->runner < 0)
-        return;
-    struct pollfd hang_up = {.fd = c->runner};
-    shutdown(c->runner, SHUT_WR);
-    (void)poll(&hang_up, 1, RUNNER_LATE_MS);
-    close(c->runner);
-    c->runner = -1;
+    int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    const struct run_plan plan = {.environment = c->environment,
+                                  .descriptors = {nothing, nothing, nothing}};
+    int error = nothing < 0 ? errno : check_process_start(&c->process, c->command, NULL, plan);
+    disk_close(nothing);
+    return error;
 }
 
-static void run_once(struct checker *c, struct run_result *ret)
+/* Returns whether the check has passed. */
+static bool run_once(struct checker *c, struct check_result *result)
 {
     int64_t timeout_ms = verdict_timeout_ms(&c->verdict);
-    int64_t end_ms = signals_now_ms() + timeout_ms + RUNNER_LATE_MS;
-    *ret = (struct run_result){.how = "the process coord-check gave no result"};
-    if (c->runner < 0 && (c->runner = runner_start(c->command, c->environment)) < 0) {
-        snprintf(ret->how, sizeof(ret->how), "not started: %s", strerror(errno));
-        return;
+    int64_t end_ms = signals_now_ms() + timeout_ms + CHECK_LATE_MS;
+    int error = c->process.socket < 0 ? start_process(c) : 0;
+    if (error != 0) {
+        *result = (struct check_result){.code = EXIT_FAILURE};
+        snprintf(result->how, sizeof(result->how), "not started: %s", strerror(error));
+        return false;
     }
-    bool is_sent = send(c->runner, &timeout_ms, sizeof(timeout_ms), MSG_NOSIGNAL) > 0;
-    while (is_sent && !await(c, c->runner, end_ms) && !atomic_load(&c->is_over) &&
+    bool is_asked = check_process_ask(&c->process, timeout_ms, true);
+    while (is_asked && !await(c, c->process.socket, end_ms) && !atomic_load(&c->is_over) &&
            signals_now_ms() < end_ms)
         continue;
-    if (recv(c->runner, ret, sizeof(*ret), MSG_DONTWAIT) != (ssize_t)sizeof(*ret))
-        dismiss_runner(c);
+    if (!check_process_take(&c->process, result))
+        check_process_dismiss(&c->process);
+    return result->code == 0;
 }
 
-static void announce(const struct checker *c, const struct run_result *r)
+static void announce(const struct checker *c, const struct check_result *r)
 {
     const char *colon = r->output[0] != '\0' ? ": " : "";
-    if (r->has_passed)
+    if (r->code == 0)
         notice("%s: healthy: the check passes%s%s", c->subject, colon, r->output);
     else
         notice("%s: unhealthy: the check fails (%s)%s%s", c->subject, r->how, colon, r->output);
+    if (c->is_starting)
+        notice("%s: the check has not passed since the start; if the service needs more time, give "
+               "a longer --start-period",
+               c->subject);
 }
 
 static void *repeat_check(void *context)
@@ -130,14 +135,17 @@ static void *repeat_check(void *context)
     while (!atomic_load(&c->is_over)) {
         unsigned asked_count = atomic_load(&c->asked_count);
         int64_t run_ms = signals_now_ms();
-        struct run_result result;
-        run_once(c, &result);
+        struct check_result result;
+        bool has_passed = run_once(c, &result);
         if (atomic_load(&c->is_over))
             break;
-        if (verdict_take(&c->verdict, result.has_passed, run_ms))
+        if (!checker_is_confirmed(c)) /* the candidate is published as the leader meanwhile */
+            verdict_be_strict(&c->verdict);
+        c->is_starting &= !has_passed;
+        if (verdict_take(&c->verdict, has_passed, run_ms))
             announce(c, &result);
         atomic_store(&c->shown, c->verdict.now);
-        if (result.has_passed)
+        if (has_passed)
             atomic_store(&c->confirmed_count, asked_count);
         signals_wake();
         int64_t next_ms = verdict_next_run_ms(&c->verdict, run_ms);
@@ -145,7 +153,7 @@ static void *repeat_check(void *context)
                signals_now_ms() < next_ms)
             (void)await(c, -1, next_ms);
     }
-    dismiss_runner(c);
+    check_process_dismiss(&c->process);
     return NULL;
 }
 
@@ -170,8 +178,9 @@ static bool describes_lock(const char *variable)
 static struct checker *checker_new(const struct arguments *a, bool inherits_lock)
 {
     struct checker *c = memory_resize(NULL, 1, sizeof(*c));
-    *c = (struct checker){
-        .command = option_text(a, &option_health_check), .subject = a->operands[0], .runner = -1};
+    *c = (struct checker){.command = option_text(a, &option_health_check),
+                          .subject = a->operands[0],
+                          .process.socket = -1};
     for (char **variable = environ; *variable != NULL; variable++)
         if (inherits_lock || !describes_lock(*variable))
             add_variable(c, *variable, "");
@@ -214,6 +223,7 @@ struct checker *checker_start_for_leader(const struct arguments *a, const coord_
     add_variable(c, "COORD_LOCK_TOKEN=", token);
     add_variable(c, "COORD_LOCK_SEQUENCER=", coord_lock_sequencer(lock));
     add_variable(c, "COORD_LOCK_PATH=", paths_inside(a->operands[0]));
+    c->is_starting = true;
     return launch(c, a, VERDICT_HEALTHY, option_ms(a, &option_start_period));
 }
 

@@ -1,7 +1,8 @@
 /* checker.h - repeats the health check of `register` or `elect`, and keeps its verdict.
  *
- * A thread of its own waits for the runner (runner.h), so a check delays neither the main thread
- * nor a renewal. It calls signals_wake after each run, and prints each change of the verdict. */
+ * A thread of its own waits for the process of cli/check_process.h, so a check delays neither the
+ * main thread nor a renewal. It calls signals_wake after each run, and prints each change of the
+ * verdict. */
 #ifndef COORDCTL_COMMANDS_HEALTH_CHECKER_H
 #define COORDCTL_COMMANDS_HEALTH_CHECKER_H
 

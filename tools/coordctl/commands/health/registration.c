@@ -26,10 +26,12 @@ struct registration {
     const struct cell *cell;  /* borrowed */
     const char *path, *value; /* borrowed */
     bool witnessed;
+    coord_client *client; /* owned; lives as long as the keeper */
     coord_keeper *keeper; /* owned; NULL once it is withdrawn */
     coord_task *task;     /* owned; NULL while the node is not wanted */
     bool was_wanted;
-    coord_error printed; /* the trouble that is not over yet, or COORD_OK */
+    coord_error printed;      /* the trouble that is not over yet, or COORD_OK */
+    bool has_printed_refusal; /* during that trouble */
 
     pthread_mutex_t mutex;
     struct trouble news; /* from the library's thread; under the mutex */
@@ -54,10 +56,16 @@ static void on_state(void *context, coord_session *session, coord_session_state 
         on_retry(context, COORD_ERR_EXPIRED, "the session has expired");
 }
 
+static void start_nothing(void *context, coord_session *session)
+{
+    (void)context, (void)session;
+}
+
 static coord_error connect_keeper(struct registration *r)
 {
     coord_client_options client = COORD_CLIENT_OPTIONS_INIT;
     client.cell = r->cell->name;
+    client.flags = COORD_CLIENT_NO_WAIT;
     coord_session_options session = COORD_SESSION_OPTIONS_INIT;
     session.ttl_ms = (uint32_t)r->cell->ttl_ms;
     session.deadline_ms = r->cell->deadline_ms;
@@ -67,7 +75,10 @@ static coord_error connect_keeper(struct registration *r)
     session.callback = on_state;
     session.context = r;
     session.flags = r->witnessed ? COORD_WITNESS | COORD_IGNORE_SUBPROCESSES : 0;
-    coord_error error = coord_keeper_connect(r->cell->endpoints, &client, &session, &r->keeper);
+    coord_error error =
+        r->client != NULL ? COORD_OK : coord_client_open(r->cell->endpoints, &client, &r->client);
+    if (error == COORD_OK)
+        error = coord_keeper_open(r->client, &session, start_nothing, NULL, &r->keeper);
     coord_keeper_on_retry(r->keeper, on_retry, r);
     return error;
 }
@@ -111,6 +122,8 @@ static void close_keeper(struct registration *r, int64_t deadline_ms)
 {
     (void)coord_keeper_close(r->keeper, deadline_ms);
     coord_task_close(r->task);
+    coord_client_close(r->client);
+    r->client = NULL;
     r->keeper = NULL;
     r->task = NULL;
 }
@@ -130,11 +143,19 @@ static void print_trouble(struct registration *r, const struct trouble *t)
         return;
     r->printed = t->error;
     if (t->error == COORD_ERR_NODE_EXISTS)
-        notice("%s: the node exists and %s; waiting until it has gone", r->path,
-               strstr(t->detail, "is permanent") != NULL ? "is permanent"
-                                                         : "belongs to another session");
+        notice("%s: %s; waiting until it has gone", r->path, t->detail);
     else
         notice("%s: %s (%s); retrying", r->path, coord_error_text(t->error), t->detail);
+}
+
+/* The session never gives up, so no call fails if the servers refuse it, as another cell does. */
+static void print_refusal(struct registration *r)
+{
+    if (r->has_printed_refusal || r->client == NULL ||
+        coord_client_connect_error(r->client) == COORD_OK)
+        return;
+    r->has_printed_refusal = true;
+    notice("%s: not registered: %s", r->path, coord_error_detail());
 }
 
 int64_t registration_update(struct registration *r, bool is_wanted)
@@ -165,7 +186,10 @@ int64_t registration_update(struct registration *r, bool is_wanted)
     if (r->printed != COORD_OK && r->task != NULL && coord_task_error(r->task) == COORD_OK) {
         notice("%s: registered", r->path);
         r->printed = COORD_OK;
+        r->has_printed_refusal = false;
     }
+    if (r->printed != COORD_OK)
+        print_refusal(r);
     return r->printed != COORD_OK && is_wanted ? LOOK_MS : -1;
 }
 

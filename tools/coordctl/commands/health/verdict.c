@@ -31,6 +31,11 @@ bool verdict_take(struct verdict *v, bool has_passed, int64_t run_ms)
     return true;
 }
 
+void verdict_be_strict(struct verdict *v)
+{
+    v->failures_count = VERDICT_FAILURES - 1;
+}
+
 int64_t verdict_next_run_ms(const struct verdict *v, int64_t run_ms)
 {
     int64_t pause_ms = VERDICT_START_PAUSE_MS_MIN + (run_ms - v->began_ms) / 2;

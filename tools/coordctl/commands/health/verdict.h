@@ -2,7 +2,8 @@
  * due. Pure. docs/reference/health-checks.md explains the rules.
  *
  * Invariant: only a run that has passed makes the verdict healthy. A healthy verdict ends only
- * after VERDICT_FAILURES failures in a row, none of which began in the start period. */
+ * after VERDICT_FAILURES failures in a row, none of which began in the start period, or after one
+ * that follows verdict_be_strict. */
 #ifndef COORDCTL_COMMANDS_HEALTH_VERDICT_H
 #define COORDCTL_COMMANDS_HEALTH_VERDICT_H
 
@@ -29,6 +30,8 @@ struct verdict verdict_begin(enum verdict_kind first, int64_t interval_ms, int64
                              int64_t now_ms);
 /* Takes the result of the run that began at run_ms. Returns whether the verdict has changed. */
 bool verdict_take(struct verdict *v, bool has_passed, int64_t run_ms);
+/* Lets the next run decide alone. */
+void verdict_be_strict(struct verdict *v);
 /* Returns when the run after the one of run_ms is due. That is sooner in the start period. */
 int64_t verdict_next_run_ms(const struct verdict *v, int64_t run_ms);
 /* Returns how long a run may take. */

@@ -79,11 +79,9 @@ bool job_contradicts_record(const struct job_call *call, const struct job_record
 static bool must_yield(const struct job_call *call, const struct job_record *r, bool is_due,
                        int64_t now_ms)
 {
-    bool has_same_period = call->next_ms - call->tick_ms == r->next_ms - r->last.tick_ms;
-    bool is_same_schedule = r->schedule != 0 ? r->schedule == call->schedule : has_same_period;
     bool repeats_last = call->tick_ms - r->last.tick_ms <= r->next_ms - call->tick_ms;
-    if (!is_same_schedule)
-        return false; /* it was edited */
+    if (r->schedule != call->schedule)
+        return false; /* it was edited, or the record does not say */
     if (!is_due)
         return true;
     if (r->last.tick_ms > r->success.tick_ms && call->tries_max == 0)

@@ -26,7 +26,7 @@ struct holding {
     /* Sends the release and does not wait for it; may be NULL. */
     void (*begin_release)(void *self);
     bool checks_cell;  /* as hold_check_cell, but in the round trip of the acquire */
-    bool is_election;  /* then no daemon leaves the job */
+    bool is_election;  /* then the job ends with its command */
     struct once *once; /* borrowed; NULL unless the command is a scheduled job */
 };
 
@@ -47,7 +47,7 @@ int hold_check_cell(const struct cell *cell, const struct arguments *a);
 /* The messages of hold_run, for the shell. hold_not_acquired returns the exit code. */
 void hold_say_who_holds(const struct cell *cell, const char *path);
 int hold_not_acquired(const struct cell *cell, const char *path, coord_error error,
-                      const char *detail);
+                      const char *detail, unsigned cause);
 void hold_print(const struct arguments *a, const char *path, const coord_lock *lock);
 
 #endif

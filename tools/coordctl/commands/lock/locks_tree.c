@@ -105,7 +105,9 @@ static const char *name_of(struct cell *cell, const struct waits *w, size_t vert
 
 static const char *verb_of(const struct waits *w, size_t from, size_t to)
 {
-    return from < w->locks_count ? "is held by" : to < w->locks_count ? "waits for" : "runs";
+    if (from < w->locks_count)
+        return w->locks[from].holders_count > 0 ? "is held by" : "is reserved for";
+    return to < w->locks_count ? "waits for" : "runs";
 }
 
 static const char *branch(bool is_last)

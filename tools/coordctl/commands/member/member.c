@@ -9,6 +9,7 @@
 #include "tools/common/units.h"
 #include "tools/coordctl/cli/command.h"
 #include "tools/coordctl/commands/byzantine/member_key.h"
+#include "tools/coordctl/commands/member/each_cell.h"
 #include "tools/coordctl/commands/member/member_show.h"
 #include "tools/coordctl/commands/member/member_wait.h"
 
@@ -187,7 +188,9 @@ static void print_done(const struct change *c)
 /* Reports the change as far as it has come. The join line must be readable while we wait. */
 static int report(const struct change *c, enum output_format format)
 {
-    if (format == OUTPUT_JSON)
+    if (c->each != NULL)
+        each_cell_note(c->each, c);
+    else if (format == OUTPUT_JSON)
         print_json(c);
     else if (c->list->token != NULL && format == OUTPUT_RAW)
         text_line("%s", c->list->token);
@@ -314,6 +317,8 @@ static int run(struct cell *cell, const struct arguments *a, const char *name,
                                     ? (uint64_t)option_ms(a, &option_after)
                                     : 0},
     };
+    if (kind == COORD_LEVEL_HOLD || kind == COORD_LEVEL_RAISE)
+        return each_cell_change(cell, a, &c, submit);
     return submit(cell, a, &c);
 }
 
@@ -492,13 +497,15 @@ const struct topic topic_member_add = TOPIC("Member", member_add_rows);
 static const struct command level_hold_rows[] = {
     {.name = "level hold",
      .summary = "keep the feature level until 'level raise'",
-     .details = "While the level stays, any member can return to the previous release.\n",
+     .details = "While the level stays, any member can return to the previous "
+                "release.\n" EACH_CELL_DETAILS,
      .example = "level hold",
      .form = {.operands = ""},
      .run = level_hold},
     {.name = "level raise",
      .summary = "raise the feature level now",
-     .details = "This cannot be undone: older programs can no longer open the data directories.\n",
+     .details = "This cannot be undone: older programs can no longer open the data "
+                "directories.\n" EACH_CELL_DETAILS,
      .example = "level raise",
      .form = {.operands = "", .options = {&option_without, &option_no_wait, &option_wait}},
      .run = level_raise},

@@ -9,6 +9,7 @@ struct change {
     coord_member_change request;
     uint32_t newcomer;       /* the invited member or the chosen spare, or 0 */
     coord_member_list *list; /* owned: the newest that a leader has reported */
+    struct each_cell *each;  /* borrowed; takes the result of one of several cells, or NULL */
 };
 
 enum change_state { CHANGE_DONE, CHANGE_PENDING, CHANGE_WITHDRAWN };

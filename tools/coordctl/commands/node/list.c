@@ -10,6 +10,7 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/options.h"
 #include "tools/coordctl/commands/node/stats.h"
+#include "tools/coordctl/commands/past/earlier.h"
 
 static const struct option_row option_list_all = {
     .name = "recursive", .letter = 'R', .kind = OPTION_SWITCH, .help = "also list all descendants"};
@@ -125,6 +126,8 @@ static void print_table(const struct arguments *a, const struct stats *s)
 
 static int node_list(struct cell *cell, const struct arguments *a)
 {
+    if (moment_is_given(a))
+        return earlier_list(cell, a, option_is_set(a, &option_list_all));
     coord_freshness freshness = option_is_set(a, &option_stale)    ? COORD_STALE
                                 : option_is_set(a, &option_quorum) ? COORD_QUORUM
                                                                    : COORD_LEASE;
@@ -142,18 +145,28 @@ static int node_list(struct cell *cell, const struct arguments *a)
     return unreadable_finish(&s.unreadable, code);
 }
 
+static const char *check_list(const struct arguments *a)
+{
+    return moment_is_given(a) && (option_is_set(a, &option_stale) || option_is_set(a, &option_long))
+               ? "--stale and -l cannot list the past"
+               : NULL;
+}
+
 static const struct command rows[] = {
     {.name = "ls",
      .summary = "list the children of a node",
      .details = "With -R, prints full paths. Each page of a long listing is consistent, and a\n"
                 "name that exists throughout appears exactly once. To see all later changes,\n"
-                "pass the revision from -o json to 'watch --from'.\n" STALE_HELP,
+                "pass the revision from -o json to 'watch --from'.\n" STALE_HELP MOMENT_HELP,
      .example = "ls -l /app",
      .form = {.operands = "PATH",
               .operands_min = 1,
               .operands_max = 1,
-              .options = {&option_long, &option_list_all, &option_stale, &option_quorum}},
+              .options = {&option_long, &option_list_all, &option_stale, &option_quorum, &option_at,
+                          &option_before},
+              .check = check_list},
      .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .is_span = true,
      .run = node_list},
 };
 

@@ -8,6 +8,10 @@
 
 const struct option_row option_long = {
     .name = "long", .letter = 'l', .kind = OPTION_SWITCH, .help = "show details of each node"};
+const struct option_row option_if_gen = {.name = "if-gen",
+                                         .kind = OPTION_NUMBER,
+                                         .argument = "N",
+                                         .help = "only if the content generation is N"};
 
 void say_revision(const struct arguments *a, uint64_t revision)
 {

@@ -4,7 +4,7 @@
 
 #include "tools/coordctl/cli/arguments.h"
 
-extern const struct option_row option_long;
+extern const struct option_row option_long, option_if_gen;
 
 /* With --stale, prints the revision of the answer on standard error. */
 void say_revision(const struct arguments *a, uint64_t revision);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "tools/coordctl/cli/commits.h"
-#include "tools/coordctl/commands/node/stats.h"
 
 enum { LEAVES_MIN = 1000 }; /* one page of a listing */
 
@@ -55,19 +54,26 @@ static bool add_descendants(struct pruning *p, const char *path, const struct tr
     return ok;
 }
 
-size_t prune_tree(struct cell *cell, const char *path, size_t *leaves_max)
+size_t prune_listed(struct cell *cell, const char *path, const struct stats *s, size_t *leaves_max)
 {
-    struct pruning p = {.cell = cell, .commits.deadline_ms = cell->deadline_ms};
-    struct stats s = {.leaves_max = *leaves_max};
-    struct problem why;
-    coord_error error = stats_read(cell, path, COORD_LEASE, &s, &why);
-    p.is_partial = s.is_partial;
-    if (error == COORD_OK && add_descendants(&p, path, &s.nodes) && p.txn != NULL)
+    struct pruning p = {.cell = cell, .is_partial = s->is_partial};
+    commits_init(&p.commits, cell->deadline_ms);
+    if (add_descendants(&p, path, &s->nodes) && p.txn != NULL)
         (void)end_txn(&p);
     (void)commits_run(&p.commits);
     coord_txn_free(p.txn);
-    tree_release(&s.nodes);
-    tree_release(&s.unreadable);
     *leaves_max = LEAVES_MIN + p.commits.done_parts_count * 2;
     return p.commits.done_parts_count;
+}
+
+size_t prune_tree(struct cell *cell, const char *path, size_t *leaves_max)
+{
+    struct stats s = {.leaves_max = *leaves_max};
+    struct problem why;
+    if (stats_read(cell, path, COORD_LEASE, &s, &why) != COORD_OK)
+        tree_release(&s.nodes); /* it is empty then */
+    size_t count = prune_listed(cell, path, &s, leaves_max);
+    tree_release(&s.nodes);
+    tree_release(&s.unreadable);
+    return count;
 }

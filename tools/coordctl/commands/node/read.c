@@ -12,6 +12,7 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/node/options.h"
 #include "tools/coordctl/commands/node/znode.h"
+#include "tools/coordctl/commands/past/earlier.h"
 
 /* What --stale and --quorum are about. */
 struct reading {
@@ -27,7 +28,9 @@ static int read_node(struct cell *cell, const struct arguments *a, struct readin
     const char *path = a->operands[0];
     coord_read_options options = COORD_READ_OPTIONS_INIT;
     options.freshness = option_is_set(a, &option_quorum) ? COORD_QUORUM : COORD_LEASE;
-    int code = option_is_set(a, &option_stale) ? cell_need_client(cell) : cell_need_reader(cell);
+    int code = option_is_set(a, &option_stale)
+                   ? cell_need_client(cell)
+                   : cell_need_reader_to_get(cell, path, options.freshness);
     if (code != EXIT_DONE)
         return code;
     coord_error error =
@@ -51,8 +54,38 @@ static cJSON *reading_json(const struct arguments *a, const struct reading *r, b
     return object;
 }
 
+static void print_content(const struct arguments *a, const char *content, size_t length)
+{
+    if (a->format == OUTPUT_TABLE && isatty(STDOUT_FILENO))
+        text_write_lines(stdout, content, length);
+    else
+        fwrite(content, 1, length, stdout);
+    if (a->format == OUTPUT_TABLE && length > 0 && content[length - 1] != '\n')
+        putchar('\n');
+}
+
+static int get_earlier(struct cell *cell, const struct arguments *a)
+{
+    struct nodes n = {0};
+    uint64_t revision;
+    int code = earlier_fetch(cell, a, 0, false, &n, &revision);
+    if (code == EXIT_DONE && a->format == OUTPUT_JSON) {
+        cJSON *object = cJSON_CreateObject();
+        json_add_text(object, "path", a->operands[0]);
+        json_add_u64(object, "revision", revision);
+        json_add_content(object, "content", n.items->value, n.items->length);
+        json_finish(object, false, stdout);
+    } else if (code == EXIT_DONE) {
+        print_content(a, n.items->value, n.items->length);
+    }
+    nodes_release(&n);
+    return code;
+}
+
 static int node_get(struct cell *cell, const struct arguments *a)
 {
+    if (moment_is_given(a))
+        return get_earlier(cell, a);
     struct reading r;
     int code = read_node(cell, a, &r);
     if (code != EXIT_DONE)
@@ -60,17 +93,17 @@ static int node_get(struct cell *cell, const struct arguments *a)
     if (a->format == OUTPUT_JSON) {
         json_finish(reading_json(a, &r, true), false, stdout);
     } else {
-        if (a->format == OUTPUT_TABLE && isatty(STDOUT_FILENO))
-            text_write_lines(stdout, r.content, r.length);
-        else
-            fwrite(r.content, 1, r.length, stdout);
-        bool ended = r.length == 0 || ((const char *)r.content)[r.length - 1] == '\n';
-        if (a->format == OUTPUT_TABLE && !ended)
-            putchar('\n');
+        print_content(a, r.content, r.length);
         say_revision(a, r.revision);
     }
     coord_free(r.content);
     return EXIT_DONE;
+}
+
+static const char *check_get(const struct arguments *a)
+{
+    return moment_is_given(a) && option_is_set(a, &option_stale) ? "--stale cannot read the past"
+                                                                 : NULL;
 }
 
 static void print_stat(const char *path, const coord_stat *stat)
@@ -143,12 +176,13 @@ static const struct command rows[] = {
     {.name = "get",
      .summary = "print the content of a node",
      .details = "With -o raw, prints the exact bytes. Otherwise adds a final newline if it is\n"
-                "missing, and escapes control characters on a terminal.\n" STALE_HELP,
+                "missing, and escapes control characters on a terminal.\n" STALE_HELP MOMENT_HELP,
      .example = "get /app/config",
      .form = {.operands = "PATH",
               .operands_min = 1,
               .operands_max = 1,
-              .options = {&option_stale, &option_quorum}},
+              .options = {&option_stale, &option_quorum, &option_at, &option_before},
+              .check = check_get},
      .shell = SHELL_SESSION | SHELL_PAGED,
      .run = node_get},
     {.name = "stat",

@@ -1,6 +1,7 @@
 /* stats.c - see stats.h. */
 #include "tools/coordctl/commands/node/stats.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/common/paths.h"
@@ -67,4 +68,18 @@ int stats_fetch(struct cell *cell, const char *path, coord_freshness freshness, 
     if (error != COORD_OK)
         return text_fail(cell_exit_code(error), "%s", why.text);
     return s->nodes.exists ? EXIT_DONE : cell_refused_with(cell, path, COORD_ERR_NO_NODE, "");
+}
+
+bool stats_visit(const struct tree *node, const char *path,
+                 bool (*visit)(void *context, const char *path, const coord_stat *stat),
+                 void *context)
+{
+    bool goes_on = true;
+    for (size_t i = 0; goes_on && i < node->count; i++) {
+        char *child = tree_path(path, node->children[i].name);
+        goes_on = stats_visit(&node->children[i], child, visit, context);
+        free(child);
+    }
+    const coord_stat stat = stats_of(node);
+    return goes_on && visit(context, path, &stat);
 }

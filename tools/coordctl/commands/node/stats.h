@@ -21,5 +21,10 @@ coord_error stats_read(struct cell *cell, const char *path, coord_freshness fres
 int stats_fetch(struct cell *cell, const char *path, coord_freshness freshness, struct stats *s);
 void stats_add(struct stats *s, const char *path, const coord_stat *stat);
 coord_stat stats_of(const struct tree *node);
+/* Visits `node`, which is at `path`, after its descendants. It stops, and returns false, when a
+ * visit does. */
+bool stats_visit(const struct tree *node, const char *path,
+                 bool (*visit)(void *context, const char *path, const coord_stat *stat),
+                 void *context);
 
 #endif

@@ -83,6 +83,7 @@ static const struct command rows[] = {
      .example = "tree /app",
      .form = {.operands = "[PATH]", .operands_max = 1, .options = {&option_long}},
      .shell = SHELL_SESSION | SHELL_PAGED | SHELL_HERE,
+     .is_span = true,
      .run = node_tree},
 };
 

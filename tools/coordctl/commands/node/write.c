@@ -1,4 +1,4 @@
-/* write.c - put, create, mkdir, rm. */
+/* write.c - put, create, mkdir. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,13 +13,8 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/cli/signals.h"
 #include "tools/coordctl/commands/node/ensure.h"
-#include "tools/coordctl/commands/node/prune.h"
+#include "tools/coordctl/commands/node/options.h"
 
-static const struct option_row option_remove_all = {.name = "recursive",
-                                                    .letter = 'r',
-                                                    .kind = OPTION_SWITCH,
-                                                    .help =
-                                                        "also delete all descendants (not atomic)"};
 static const struct option_row option_ephemeral = {.name = "ephemeral",
                                                    .letter = 'e',
                                                    .kind = OPTION_SWITCH,
@@ -31,10 +26,6 @@ static const struct option_row option_sequential = {
     .extends_path = true,
     .kind = OPTION_SWITCH,
     .help = "append an increasing 20-digit number to the name"};
-static const struct option_row option_if_gen = {.name = "if-gen",
-                                                .kind = OPTION_NUMBER,
-                                                .argument = "N",
-                                                .help = "only if the content generation is N"};
 
 /* More than any cell allows, so that a longer input is not read to its end. */
 enum {
@@ -245,100 +236,6 @@ static int node_make_directory(struct cell *cell, const struct arguments *a)
     return code;
 }
 
-/* ---- rm ---- */
-
-/* Listings omit unreadable children. One empty listing of a node that had children may be a race;
- * after this many in a row, rm gives up. */
-enum { EMPTY_LISTINGS_MAX = 16 };
-
-/* Paths still to be deleted. A node whose children have been pushed is met again
- * after them. */
-struct removal {
-    struct cell *cell;
-    const struct arguments *a;
-    char **paths; /* owned, and each of them; a stack */
-    size_t count, capacity;
-    size_t deleted_count; /* of the deletes that the cell has confirmed */
-    size_t leaves_max;    /* of prune_tree */
-};
-
-static void push(struct removal *r, char *path)
-{
-    if (r->count == r->capacity) {
-        r->capacity = r->capacity > 0 ? 2 * r->capacity : 16;
-        r->paths = memory_resize(r->paths, r->capacity, sizeof(*r->paths));
-    }
-    r->paths[r->count++] = path;
-}
-
-/* Or deletes some of them at once, and sets *pruned. */
-static coord_error push_children(struct removal *r, const char *path, bool *pruned)
-{
-    size_t pruned_count = prune_tree(r->cell, path, &r->leaves_max);
-    r->deleted_count += pruned_count;
-    *pruned = pruned_count > 0;
-    if (*pruned)
-        return COORD_OK;
-    /* One page at a time: when these are gone the node is met again. */
-    coord_listing *page;
-    coord_error error = coord_list(r->cell->session, path, NULL, 0, r->a->deadline_ms, &page);
-    if (error != COORD_OK) /* if it has just been deleted, the next attempt finds that out */
-        return error == COORD_ERR_NO_NODE ? COORD_OK : error;
-    for (size_t i = 0; i < page->count; i++)
-        push(r, memory_join(path, strcmp(path, "/") == 0 ? "" : "/", page->entries[i].name));
-    coord_listing_free(page);
-    return COORD_OK;
-}
-
-static int remove_all(struct removal *r)
-{
-    int empty_listings = 0;
-    while (r->count > 0) {
-        size_t top = r->count - 1;
-        bool is_first = top == 0, pruned = false;
-        char *path = r->paths[top];
-        coord_write_options options = COORD_WRITE_OPTIONS_INIT;
-        options.if_content_generation = is_first ? option_number(r->a, &option_if_gen) : 0;
-        coord_error error = coord_delete(r->cell->session, path, &options, r->a->deadline_ms);
-        r->deleted_count += error == COORD_OK;
-        if (error == COORD_ERR_NOT_EMPTY && option_is_set(r->a, &option_remove_all)) {
-            error = push_children(r, path, &pruned);
-        } else if (error == COORD_OK || (error == COORD_ERR_NO_NODE && !is_first)) {
-            error = COORD_OK; /* below the first, it may have been somebody else's doing */
-            r->count--;
-            free(path);
-        }
-        empty_listings =
-            error == COORD_OK && r->count == top + 1 && !pruned ? empty_listings + 1 : 0;
-        if (empty_listings == EMPTY_LISTINGS_MAX)
-            return cell_refused_with(r->cell, r->paths[top], COORD_ERR_NOT_EMPTY,
-                                     "the node has children that you may not read");
-        if (error == COORD_ERR_NOT_EMPTY)
-            return cell_refused_with(r->cell, path, error,
-                                     "the node has children; -r deletes them too");
-        if (error != COORD_OK)
-            return cell_refused_write(r->cell, path, path, error);
-    }
-    return EXIT_DONE;
-}
-
-static int node_remove(struct cell *cell, const struct arguments *a)
-{
-    int code = cell_need_session(cell);
-    if (code != EXIT_DONE)
-        return code;
-    struct removal r = {.cell = cell, .a = a};
-    push(&r, memory_join(a->operands[0], "", ""));
-    code = remove_all(&r);
-    if (code != EXIT_DONE && r.deleted_count > 0)
-        text_message("%s: rm -r is not atomic, and has already deleted %zu node%s below it",
-                     a->operands[0], r.deleted_count, r.deleted_count == 1 ? "" : "s");
-    while (r.count > 0)
-        free(r.paths[--r.count]);
-    free(r.paths);
-    return code;
-}
-
 static const struct command rows[] = {
     {.name = "put",
      .summary = "replace the content of a node",
@@ -375,17 +272,6 @@ static const struct command rows[] = {
          {.operands = "PATH", .operands_min = 1, .operands_max = 1, .options = {&option_parents}},
      .shell = SHELL_SESSION,
      .run = node_make_directory},
-    {.name = "rm",
-     .summary = "delete a node",
-     .details = "A node with children requires -r. A locked node can be deleted only by the lock\n"
-                "holder.\n",
-     .example = "rm -r /app",
-     .form = {.operands = "PATH",
-              .operands_min = 1,
-              .operands_max = 1,
-              .options = {&option_remove_all, &option_if_gen}},
-     .shell = SHELL_SESSION,
-     .run = node_remove},
 };
 
 const struct topic topic_write = TOPIC("Node", rows);

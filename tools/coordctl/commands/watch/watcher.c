@@ -4,10 +4,10 @@
 #include "tools/coordctl/commands/watch/watcher.h"
 
 #include <inttypes.h>
-#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/arrivals.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/text.h"
@@ -244,7 +244,7 @@ static int watch(struct cell *cell, const struct arguments *a, struct watcher *w
 /* ---- after an expiry ---- */
 
 struct present {
-    sem_t answered;
+    struct arrivals answered;
     coord_error error;
     char detail[256];
     uint64_t revision; /* of the answer */
@@ -263,7 +263,7 @@ static void on_present(void *context, const coord_result *result)
         p->record.value = memory_copy(result->content, result->length);
         p->record.value_length = result->length;
     }
-    sem_post(&p->answered);
+    arrivals_note(&p->answered);
 }
 
 /* Reads the node, and opens the watch at the revision of that read. */
@@ -271,14 +271,12 @@ static void reopen(struct watcher *w, struct present *p)
 {
     const struct arguments *a = w->a;
     coord_session *session = w->cell->session;
-    sem_init(&p->answered, 0, 0);
+    arrivals_begin(&p->answered);
     coord_error error =
         wants_value(a)
             ? coord_get_async(session, a->operands[0], a->deadline_ms, on_present, p)
             : coord_stat_get_async(session, a->operands[0], a->deadline_ms, on_present, p);
-    while (error == COORD_OK && sem_wait(&p->answered) != 0)
-        continue;
-    sem_destroy(&p->answered);
+    arrivals_await(&p->answered, error == COORD_OK);
     if (p->error != COORD_OK)
         return;
     coord_watch_options options = COORD_WATCH_OPTIONS_INIT;

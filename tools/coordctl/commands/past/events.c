@@ -1,4 +1,4 @@
-/* history.c - shows the changes of a node or a subtree. The cell's history bounds their number. */
+/* events.c - lists the cell's latest events of a node or a subtree; see history.h. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +10,7 @@
 #include "tools/coordctl/cli/output.h"
 #include "tools/coordctl/commands/data/fetch.h"
 #include "tools/coordctl/commands/data/options.h"
-
-static const struct option_row option_limit = {.name = "limit",
-                                               .letter = 'n',
-                                               .kind = OPTION_NUMBER,
-                                               .argument = "N",
-                                               .help = "show only the latest N events"};
+#include "tools/coordctl/commands/past/history.h"
 
 enum { FIRST_REVISION = 1 }; /* of an empty cell */
 
@@ -104,7 +99,7 @@ static void print_table(const struct events *e, size_t first)
     table_release(&t);
 }
 
-static int data_history(struct cell *cell, const struct arguments *a)
+int events_show(struct cell *cell, const struct arguments *a, const struct view *v)
 {
     const char *path = a->operands[0];
     struct events e = {0};
@@ -113,9 +108,7 @@ static int data_history(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = read_pages(cell, a, &stat, &e);
-    size_t first = option_number(a, &option_limit) > 0 && option_number(a, &option_limit) < e.count
-                       ? e.count - option_number(a, &option_limit)
-                       : 0;
+    size_t first = view_first(v, e.count);
     if (error != COORD_OK)
         code = cell_refused(cell, path, error);
     else if (e.count == 0 && stat.size == 0)
@@ -129,20 +122,3 @@ static int data_history(struct cell *cell, const struct arguments *a)
     free(e.list);
     return code;
 }
-
-static const struct command rows[] = {
-    {.name = "history",
-     .summary = "show the recent changes of a node",
-     .details = "Lists creations, writes, deletions and lock changes, oldest first. The cell\n"
-                "keeps its latest 4 MiB of events, and no old contents. A time is - if the leader\n"
-                "no longer knows it, as after a restart.\n",
-     .example = "history -r /app",
-     .form = {.operands = "PATH",
-              .operands_min = 1,
-              .operands_max = 1,
-              .options = {&option_subtree, &option_limit}},
-     .shell = SHELL_PAGED,
-     .run = data_history},
-};
-
-const struct topic topic_history = TOPIC("Data", rows);
