@@ -85,6 +85,7 @@ void read_throughput(void);
 void read_throughput_1000(void);
 void read_throughput_100x1(void);
 void lock_cycle(void); /* locks.c */
+void lock_cycle_unwaited(void);
 void lock_contended(void);
 void lock_orders(void);
 void lock_orders_16(void);

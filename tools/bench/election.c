@@ -41,7 +41,8 @@ static void *stand(void *argument)
     struct conn *c = argument;
     for (bool going = true; going;) {
         coord_election *e = NULL;
-        check(coord_campaign(c->session, "/bench/election", "me", 2, CALL_MS, &e), "campaign");
+        check(coord_campaign_with(c->session, "/bench/election", "me", 2, NULL, CALL_MS, &e),
+              "campaign");
         going = led(clock_ns());
         if (going)
             sleep_ms(LEAD_MS);

@@ -130,9 +130,10 @@ static int silent_prepare(void)
     coord_node_close(node_open(conns[SILENCE_WRITER].session, watched_path));
     silent.holder = node_open(conns[SILENCE_HOLDER].session, lock_path);
     silent.waiter = node_open(conns[SILENCE_WAITER].session, lock_path);
-    check(coord_lock_acquire(silent.holder, CALL_MS, &silent.held), "acquire");
-    check(coord_watch_open(conns[SILENCE_WATCHER].session, watched_path, COORD_WATCH_CONTENT,
-                           on_event, &silent.told, CALL_MS, NULL, &silent.watch),
+    check(coord_lock_acquire_with(silent.holder, NULL, CALL_MS, &silent.held), "acquire");
+    const coord_watch_options wanted = COORD_WATCH_OPTIONS_INIT;
+    check(coord_watch_open_with(conns[SILENCE_WATCHER].session, watched_path, &wanted, on_event,
+                                &silent.told, CALL_MS, NULL, &silent.watch),
           "watch");
     return leader_pid(&now);
 }
@@ -151,7 +152,7 @@ static void silent_release(void)
 
 static void silent_acquire(void)
 {
-    check(coord_lock_acquire(silent.waiter, CALL_MS, &silent.awaited), "acquire");
+    check(coord_lock_acquire_with(silent.waiter, NULL, CALL_MS, &silent.awaited), "acquire");
 }
 
 static void silent_watch(void)

@@ -6,19 +6,26 @@
 
 #include "tools/bench/bench.h"
 
-void lock_cycle(void)
+/* A handle cannot ask again while its release is on its way, so such a cycle locks by path. */
+static void cycle(bool awaits_release)
 {
+    static const char path[] = "/bench/lock-cycle";
     struct samples all = {.us = NULL};
     uint32_t count = count_or(CYCLES_COUNT);
     conns_open(1);
-    coord_node *node = node_open(conns[0].session, "/bench/lock-cycle");
+    coord_node *node = node_open(conns[0].session, path);
     for (uint32_t i = 0; i < CYCLES_UNCOUNTED + count; i++) {
         coord_lock *lock = NULL;
         if (i == CYCLES_UNCOUNTED)
             meter_start();
         uint64_t began = clock_ns();
-        check(coord_lock_acquire(node, CALL_MS, &lock), "acquire");
-        check(coord_unlock(lock, CALL_MS), "release");
+        if (awaits_release) {
+            check(coord_lock_acquire_with(node, NULL, CALL_MS, &lock), "acquire");
+            check(coord_unlock(lock, CALL_MS), "release");
+        } else {
+            check(coord_lock_path(conns[0].session, path, NULL, CALL_MS, &lock), "acquire");
+            check(coord_unlock_async(lock, COORD_FOREVER, NULL, NULL), "release");
+        }
         if (i >= CYCLES_UNCOUNTED)
             samples_add(&all, clock_ns() - began);
     }
@@ -28,6 +35,16 @@ void lock_cycle(void)
     samples_release(&all);
     coord_node_close(node);
     conns_close(1);
+}
+
+void lock_cycle(void)
+{
+    cycle(true);
+}
+
+void lock_cycle_unwaited(void)
+{
+    cycle(false);
 }
 
 static struct {
@@ -44,7 +61,7 @@ static void *contend(void *argument)
         uint64_t began = clock_ns();
         if (began > contest.until_ns)
             break;
-        check(coord_lock_acquire(node, CALL_MS, &lock), "acquire");
+        check(coord_lock_acquire_with(node, NULL, CALL_MS, &lock), "acquire");
         samples_add(&c->latencies, clock_ns() - began);
         if (atomic_fetch_add(&contest.holders, 1) != 0)
             die("two holders at once");
@@ -119,7 +136,8 @@ void lock_hold(void)
     terms.flags = options.witness ? COORD_WITNESS : 0;
     check(coord_client_open(options.endpoints, NULL, &conns[0].client), "connect");
     check(coord_session_open(conns[0].client, &terms, &conns[0].session), "open a session");
-    check(coord_lock_acquire(node_open(conns[0].session, held_lock), CALL_MS, &lock), "acquire");
+    check(coord_lock_acquire_with(node_open(conns[0].session, held_lock), NULL, CALL_MS, &lock),
+          "acquire");
     holder_announce(terms.ttl_ms);
     for (;;)
         (void)pause();
@@ -129,7 +147,7 @@ static uint64_t succeed(void)
 {
     coord_node *node = node_open(conns[0].session, held_lock);
     coord_lock *lock = NULL;
-    check(coord_lock_acquire(node, CALL_MS, &lock), "acquire");
+    check(coord_lock_acquire_with(node, NULL, CALL_MS, &lock), "acquire");
     uint64_t held_ns = clock_ns();
     check(coord_unlock(lock, CALL_MS), "release");
     coord_node_close(node);

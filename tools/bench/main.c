@@ -33,6 +33,7 @@ static const struct workload {
     {"write-throughput", write_throughput, false, "writes, with --clients and --inflight"},
     {"read-throughput", read_throughput, false, "reads, with --clients and --inflight"},
     {"lock-cycle", lock_cycle, false, "acquire and release a free lock, 1,000 times"},
+    {"lock-cycle-unwaited", lock_cycle_unwaited, false, "the same, without waiting for a release"},
     {"lock-contended", lock_contended, false, "50 connections in a loop on one lock"},
     {"lock-orders", lock_orders, false, "100 connections, a new transient lock each time"},
     {"lock-orders-16", lock_orders_16, false, "the same with 16 connections"},

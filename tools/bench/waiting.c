@@ -32,14 +32,15 @@ void watches_idle(void)
 {
     uint32_t count = count_or(WAITING_COUNT), sessions = sessions_for(count);
     coord_watch **watches = allocate(count, sizeof(coord_watch *));
+    const coord_watch_options wanted = COORD_WATCH_OPTIONS_INIT;
     conns_open(sessions);
     struct memory before = memory_now();
     meter_start();
     for (uint32_t i = 0; i < count; i++) {
         char path[64];
         (void)snprintf(path, sizeof path, "/bench/watches/%u", (unsigned)i);
-        check(coord_watch_open(conns[i / OF_A_SESSION].session, path, COORD_WATCH_CONTENT, on_event,
-                               NULL, CALL_MS, NULL, &watches[i]),
+        check(coord_watch_open_with(conns[i / OF_A_SESSION].session, path, &wanted, on_event, NULL,
+                                    CALL_MS, NULL, &watches[i]),
               path);
     }
     meter_stop(count, false);
@@ -63,7 +64,7 @@ static void *wait_in_line(void *argument)
 {
     struct waiter *w = argument;
     coord_lock *lock = NULL;
-    check(coord_lock_acquire(w->node, COORD_FOREVER, &lock), "acquire");
+    check(coord_lock_acquire_with(w->node, NULL, COORD_FOREVER, &lock), "acquire");
     check(coord_unlock(lock, CALL_MS), "release");
     return NULL;
 }
@@ -90,7 +91,7 @@ void lock_line(void)
     pthread_attr_t attributes;
     conns_open(sessions + 1);
     coord_node *held = node_open(conns[sessions].session, path);
-    check(coord_lock_acquire(held, CALL_MS, &lock), "acquire");
+    check(coord_lock_acquire_with(held, NULL, CALL_MS, &lock), "acquire");
     for (uint32_t i = 0; i < count; i++)
         waiters[i].node = node_open(conns[i / OF_A_SESSION].session, path);
     (void)pthread_attr_init(&attributes);

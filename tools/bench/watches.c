@@ -54,9 +54,10 @@ static uint64_t wait_for_the_last(uint64_t began_ns)
 
 static void watch_open(uint32_t i)
 {
-    check(coord_watch_open(conns[i % fanout.clients].session, "/bench/watched",
-                           COORD_WATCH_CONTENT | fanout.flags, on_event, NULL, CALL_MS, NULL,
-                           &fanout.watches[i]),
+    coord_watch_options wanted = COORD_WATCH_OPTIONS_INIT;
+    wanted.what = COORD_WATCH_CONTENT | fanout.flags;
+    check(coord_watch_open_with(conns[i % fanout.clients].session, "/bench/watched", &wanted,
+                                on_event, NULL, CALL_MS, NULL, &fanout.watches[i]),
           "watch");
 }
 
@@ -79,7 +80,9 @@ static void fan_out(uint32_t clients, uint32_t writes, uint32_t pause_ms)
     for (uint32_t i = 0; i < writes; i++) {
         value[0] ^= 1;
         uint64_t began = clock_ns();
-        check(coord_node_set(node, value, VALUE_BYTES, NULL, CALL_MS, NULL), "write");
+        check(coord_set(conns[clients].session, coord_node_path(node), value, VALUE_BYTES, NULL,
+                        CALL_MS, NULL),
+              "write");
         uint64_t answered = clock_ns() - began, told = wait_for_the_last(began);
         samples_add(&issued, told);
         samples_add(&acknowledged, told > answered ? told - answered : 0);

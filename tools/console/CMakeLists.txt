@@ -11,7 +11,8 @@ endforeach()
 file(CONFIGURE OUTPUT page.c @ONLY CONTENT
     "#include \"tools/console/page.h\"\n@arrays@const struct page_file page_files[] = {\n@rows@{0}};\n")
 
-add_executable(coord-console api.c elections.c http.c main.c ${CMAKE_CURRENT_BINARY_DIR}/page.c)
+add_executable(coord-console api.c elections.c http.c main.c past.c
+    ${CMAKE_CURRENT_BINARY_DIR}/page.c)
 target_link_libraries(coord-console PRIVATE coord_web coord_flags)
 target_link_options(coord-console PRIVATE ${COORD_PLAIN_LINK})
 install(TARGETS coord-console RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

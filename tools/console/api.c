@@ -12,6 +12,7 @@
 #include "tools/common/units.h"
 #include "tools/common/walk.h"
 #include "tools/console/elections.h"
+#include "tools/console/past.h"
 
 enum {
     PAGE_COUNT_MAX = 200,    /* children, locks or sessions; `more` tells of further ones */
@@ -164,7 +165,47 @@ static coord_error get_sessions(struct api *api, const struct api_request *q, cJ
     return COORD_OK;
 }
 
-/* The history, not a watch: a watch of the whole tree would add work to every write. */
+static coord_error get_past(struct api *api, const struct api_request *q, cJSON *out)
+{
+    uint64_t after = 0;
+    if (after_of(q) != NULL && !units_parse_u64(q->after, &after))
+        return refuse(out, "after: expected the place of a page");
+    return past_add_changes(out, q->reader, q->path, after, api->deadline_ms);
+}
+
+static coord_error get_holders(struct api *api, const struct api_request *q, cJSON *out)
+{
+    return past_add_holders(out, q->reader, q->path, api->deadline_ms);
+}
+
+/* Reads the node as it was just before the revision `after`. The page then has that one node. */
+static coord_error read_earlier(struct api *api, const struct api_request *q, cJSON *out,
+                                coord_past_page **ret)
+{
+    uint64_t revision;
+    if (!units_parse_u64(q->after, &revision) || revision < 2)
+        return refuse(out, "after: expected the revision of a change");
+    coord_error error = coord_past(q->reader, q->path, 0, (coord_moment){.revision = revision - 1},
+                                   NULL, api->deadline_ms, ret);
+    if (error != COORD_OK || ((*ret)->count == 1 && !(*ret)->nodes[0].value.of_leader))
+        return error;
+    coord_past_page_free(*ret);
+    return refuse(out, "the node had no value of its own before that revision");
+}
+
+static coord_error get_earlier(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_past_page *page = NULL;
+    coord_error error = read_earlier(api, q, out, &page);
+    if (error != COORD_OK)
+        return error;
+    json_add_content(out, "content", page->nodes[0].value.data, page->nodes[0].value.length);
+    coord_past_page_free(page);
+    return COORD_OK;
+}
+
+/* For a cell without a history. These are its events, not a watch: a watch of the whole tree would
+ * add work to every write. */
 static coord_error get_changes(struct api *api, const struct api_request *q, cJSON *out)
 {
     coord_history_page from = {0}, *page;
@@ -245,6 +286,20 @@ static coord_error post_delete(struct api *api, const struct api_request *q, cJS
     return change(api, q, true, out);
 }
 
+static coord_error post_revert(struct api *api, const struct api_request *q, cJSON *out)
+{
+    coord_past_page *page = NULL;
+    coord_error error = read_earlier(api, q, out, &page);
+    if (error != COORD_OK)
+        return error;
+    struct api_request put = *q;
+    put.body = page->nodes[0].value.data;
+    put.body_length = page->nodes[0].value.length;
+    error = change(api, &put, false, out);
+    coord_past_page_free(page);
+    return error;
+}
+
 /* The body is the sequencer of the holder that the person saw; a later holder keeps the lock. */
 static coord_error post_revoke(struct api *api, const struct api_request *q, cJSON *out)
 {
@@ -260,8 +315,10 @@ static const struct api_route routes[] = {
     {"node", false, get_node},         {"children", false, get_children},
     {"locks", false, get_locks},       {"elections", false, get_elections},
     {"sessions", false, get_sessions}, {"changes", false, get_changes},
-    {"put", true, post_put},           {"delete", true, post_delete},
-    {"revoke", true, post_revoke},
+    {"past", false, get_past},         {"holders", false, get_holders},
+    {"earlier", false, get_earlier},   {"put", true, post_put},
+    {"delete", true, post_delete},     {"revoke", true, post_revoke},
+    {"revert", true, post_revert},
 };
 
 const struct api_route *api_find(const char *name)

@@ -2,28 +2,28 @@
 #define _GNU_SOURCE
 #include "tools/console/elections.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 
-#include "libcoord/base/handle.h"
 #include "libcoord/base/units.h"
 #include "libcoord/clock/lease_clock.h"
+#include "tools/common/arrivals.h"
 #include "tools/common/claims.h"
 #include "tools/common/problem.h"
 #include "tools/common/walk.h"
 
 /* A lock that may be an election. */
 struct inquiry {
-    cJSON *item;        /* borrowed; the callback has it until it posts `answered` */
-    sem_t *answered;    /* borrowed; NULL if no answer is due */
-    coord_error error;  /* of the question who leads */
-    struct problem why; /* of the error */
+    cJSON *item;               /* borrowed; the callback has it until it notes `answered` */
+    struct arrivals *answered; /* borrowed */
+    coord_error error;         /* of the question who leads */
+    struct problem why;        /* of the error */
+    bool has_candidates;
 };
 
-static bool any_may_elect(const coord_claim *claims, size_t count)
+static bool has_candidate(const coord_claim *claims, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (claims[i].exclusive && (claims[i].handle & HANDLE_ELECTS_NOBODY) == 0)
+        if (claims[i].candidate)
             return true;
     return false;
 }
@@ -36,11 +36,11 @@ static void on_leader(void *context, const coord_result *result)
         json_add_content(inquiry->item, "content", result->content, result->length);
     else
         problem_set(&inquiry->why, "%s", result->detail);
-    sem_post(inquiry->answered);
+    arrivals_note(inquiry->answered);
 }
 
 static void ask_who_leads(struct inquiry *inquiry, coord_session *reader, const char *lock_path,
-                          int64_t deadline_ms, sem_t *answered)
+                          int64_t deadline_ms, struct arrivals *answered)
 {
     char *path = walk_address(lock_path);
     inquiry->answered = answered;
@@ -58,26 +58,27 @@ static coord_error add_listed(cJSON *out, coord_session *reader, const coord_loc
     cJSON *array = cJSON_GetObjectItem(out, "locks");
     const size_t room = ELECTIONS_PAGE_COUNT_MAX - (size_t)cJSON_GetArraySize(array);
     struct inquiry inquiries[ELECTIONS_PAGE_COUNT_MAX] = {0};
-    size_t count = 0;
-    sem_t answered;
-    sem_init(&answered, 0, 0);
+    size_t count = 0, asked = 0;
+    struct arrivals answered;
+    arrivals_begin(&answered);
     for (*examined = 0; *examined < page->count && count < room; ++*examined) {
         const coord_lock_info *lock = &page->locks[*examined];
-        bool may_have_leader = any_may_elect(lock->holders, lock->holders_count);
-        if (!may_have_leader && !any_may_elect(lock->waiters, lock->waiters_count))
+        bool may_have_leader = has_candidate(lock->holders, lock->holders_count);
+        bool has_candidates = has_candidate(lock->waiters, lock->waiters_count);
+        if (!may_have_leader && !has_candidates)
             continue;
         struct inquiry *inquiry = &inquiries[count++];
+        inquiry->has_candidates = has_candidates;
         inquiry->item = claims_add_json(array, claims_count(reader, lock, deadline_ms));
         if (may_have_leader)
             ask_who_leads(inquiry, reader, lock->path, deadline_ms, &answered);
+        asked += may_have_leader;
     }
-    for (size_t i = 0; i < count; i++)
-        while (inquiries[i].answered != NULL && sem_wait(&answered) != 0)
-            continue; /* interrupted */
-    sem_destroy(&answered);
+    arrivals_await(&answered, asked);
     for (const struct inquiry *inquiry = inquiries; inquiry < inquiries + count; inquiry++) {
         if (inquiry->error == COORD_ERR_NOT_HELD || inquiry->error == COORD_ERR_NO_NODE) {
-            cJSON_Delete(cJSON_DetachItemViaPointer(array, inquiry->item));
+            if (!inquiry->has_candidates) /* otherwise only its leader has gone */
+                cJSON_Delete(cJSON_DetachItemViaPointer(array, inquiry->item));
         } else if (inquiry->error != COORD_OK) {
             json_add_text(out, "text", inquiry->why.text);
             return inquiry->error;

@@ -13,7 +13,7 @@ import bundle
 
 PLACE = pathlib.PurePath("/opt/coord")
 ZONES = pathlib.Path("/usr/share/zoneinfo")  # for `coordctl lock --zone`
-LOADS = ("libedit.so.2", "libssl.so.3")
+LOADS = ("libedit.so.2", "libssl.so.3", "libyaml-0.so.2")
 # A module in the other image's nsswitch.conf may need these parts of glibc, which must match the loaded libc.
 GLIBC_PARTS = ("libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2", "librt.so.1")
 

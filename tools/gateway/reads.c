@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "libcoord/base/hash.h"
+#include "libcoord/src/api/cause.h"
 #include "tools/gateway/folders.h"
 
 struct reading {
@@ -110,12 +111,13 @@ static void answer_found(struct exchange *x, const coord_result *r, struct folde
 /* The cell advises to list too many children in pages, but the gateway has no route for that. */
 static void answer_failure(struct exchange *x, const coord_result *r)
 {
-    struct problem why;
-    const char *advice = strstr(r->detail, "; list them in pages");
-    if (advice != NULL)
-        problem_set(&why, "%.*s; spread them over several parents, or list them with 'coordctl ls'",
-                    (int)(advice - r->detail), r->detail);
-    answer_error(x, r->error, advice != NULL ? why.text : r->detail);
+    bool has_too_many =
+        r->error == COORD_ERR_TOO_LARGE && (detail_cause() & CAUSE_TOO_MANY_CHILDREN) != 0;
+    answer_error(x, r->error,
+                 has_too_many
+                     ? "path: has more than 10000 children, or they exceed 2 MiB; spread them "
+                       "over several parents, or list them with 'coordctl ls'"
+                     : r->detail);
 }
 
 /* Returns false if the request goes on waiting. */
@@ -176,9 +178,10 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
     g->is_opening = g->waits && g->watch == NULL;
     if (g->is_opening) {
         g->evictions_count = folders_evictions_count();
-        uint32_t what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0);
-        return coord_watch_open_async(session, q->path, what, on_event, deadline_ms, calls_done,
-                                      call);
+        coord_watch_options options = COORD_WATCH_OPTIONS_INIT;
+        options.what = COORD_WATCH_CONTENT | (q->operation != OP_GET ? COORD_WATCH_LOCK : 0);
+        return coord_watch_open_with_async(session, q->path, &options, on_event, deadline_ms,
+                                           calls_done, call);
     }
     if (q->operation == OP_LEADER)
         return coord_leader_async(session, q->path, deadline_ms, calls_done, call);

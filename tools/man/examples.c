@@ -22,9 +22,9 @@ static coord_error try_then_wait(coord_session *session)
     coord_error e = coord_open(session, "/job", COORD_CREATE, 5000, &node);
     if (e != COORD_OK)
         return e;
-    if ((e = coord_trylock(node, 5000, &lock)) == COORD_ERR_LOCK_HELD) {
+    if ((e = coord_lock_acquire_with(node, NULL, 0, &lock)) == COORD_ERR_LOCK_HELD) {
         puts("waiting for the holder");
-        e = coord_lock_acquire(node, COORD_FOREVER, &lock);
+        e = coord_lock_acquire_with(node, NULL, COORD_FOREVER, &lock);
     }
     if (e == COORD_OK)
         e = coord_unlock(lock, 5000);
@@ -88,7 +88,8 @@ static coord_error print_leader(coord_session *session)
 static coord_error lead_once(coord_session *session)
 {
     coord_election *election;
-    coord_error e = coord_campaign(session, "/leader", "a:80", 4, COORD_FOREVER, &election);
+    coord_error e =
+        coord_campaign_with(session, "/leader", "a:80", 4, NULL, COORD_FOREVER, &election);
     if (e != COORD_OK)
         return e;
     if (coord_election_safe_ms(election) > 1000)
@@ -125,6 +126,37 @@ static coord_error print_first_ten(coord_session *session)
     for (size_t i = 0; i < page->count; i++)
         puts(page->entries[i].name);
     coord_listing_free(page);
+    return COORD_OK;
+}
+
+static coord_error print_writers(coord_session *session)
+{
+    coord_change_page *page = NULL;
+    coord_error e;
+    do {
+        coord_change_page *next = NULL;
+        e = coord_changes(session, "/colour", false, page, 5000, &next);
+        coord_change_page_free(page);
+        page = next;
+        for (size_t i = 0; e == COORD_OK && i < page->count; i++)
+            printf("changed by %s\n", page->changes[i].author.principal);
+    } while (e == COORD_OK && page->more);
+    coord_change_page_free(page);
+    return e;
+}
+
+static coord_error print_replaced_colour(coord_session *session)
+{
+    coord_stat stat;
+    coord_past_page *page;
+    coord_error e = coord_stat_get(session, "/colour", 5000, &stat);
+    if (e != COORD_OK)
+        return e;
+    coord_moment before = {.revision = stat.content_generation - 1};
+    if ((e = coord_past(session, "/colour", 0, before, NULL, 5000, &page)) != COORD_OK)
+        return e;
+    puts(page->count == 0 ? "it did not exist" : page->nodes[0].value.data);
+    coord_past_page_free(page);
     return COORD_OK;
 }
 
@@ -242,10 +274,10 @@ int main(void)
 {
     return in_session(work_alone) || in_session(try_then_wait) ||
            in_session(work_as_one_of_three) || in_session(lead_once) || in_session(store_colour) ||
-           in_session(print_colour) || in_session(print_first_ten) ||
-           in_session(delete_if_present) || in_session(report_once_a_day) ||
-           in_session(report_in_steps) || with_keeper(lead_until_stopped) ||
-           with_keeper(serve_request) || with_keeper(delete_from_any_thread) ||
-           with_keeper(follow_members) || with_keeper(observe_scheduler) ||
-           with_keeper(serve_while_registered);
+           in_session(print_colour) || in_session(print_first_ten) || in_session(print_writers) ||
+           in_session(print_replaced_colour) || in_session(delete_if_present) ||
+           in_session(report_once_a_day) || in_session(report_in_steps) ||
+           with_keeper(lead_until_stopped) || with_keeper(serve_request) ||
+           with_keeper(delete_from_any_thread) || with_keeper(follow_members) ||
+           with_keeper(observe_scheduler) || with_keeper(serve_while_registered);
 }

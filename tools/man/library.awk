@@ -3,7 +3,8 @@
 #
 # A comment and the functions below it, up to an empty line, make one page. It is named after the
 # first function, and the others get a link. A page also shows the types and constants that it uses.
-# libcoord.3 has the opening comment of coord.h, the errors, and a list of all functions.
+# libcoord.3 has the opening comment of coord.h, the errors, and a list of all functions. That list
+# ends with the section "other spellings", where each comment first names the preferred function.
 
 function escape(text,    out, i, c) {
     for (i = 1; i <= length(text); i++) {
@@ -152,7 +153,7 @@ function write_group(g,    names, count, i, text, returns, end, used, heading, b
     close(page)
 }
 
-function write_overview(    g, section) {
+function write_overview(    g, section, names) {
     begin_page("libcoord", "libcoord", "client library of the Coord lock service")
     example("#include <coord/coord.h>\n\ncc program.c $(pkg-config --cflags --libs coord)")
     put(".SH DESCRIPTION")
@@ -162,10 +163,16 @@ function write_overview(    g, section) {
     example(type_code[type_of["coord_error"]])
     put(".SH FUNCTIONS")
     for (g = 1; g <= groups; g++) {
+        if (group_section[g] == OTHERS)
+            continue
         if (section != group_section[g])
             put(".SS " escape(section = group_section[g]))
         put(group_names[g] "\n.br")
     }
+    put(".SS " escape(OTHERS))
+    for (g = 1; g <= groups; g++)
+        if (group_section[g] == OTHERS && names_in(group_text[g], names))
+            put(group_names[g] ": prefer " names[1] "\n.br")
     put(".SH SEE ALSO\n.BR coordctl (1),\n.BR coordd (1)")
     close(page)
 }
@@ -226,6 +233,7 @@ function read_examples(    line, text, names, count, i) {
 function end_of_item() { comment = raw_comment = code = "" }
 
 BEGIN {
+    OTHERS = "other spellings"
     glyph["\\"] = "\\e"; glyph["-"] = "\\-"; glyph["'"] = "\\(aq"; glyph["\""] = "\\(dq"
     glyph["`"] = "\\(ga"; glyph["^"] = "\\(ha"; glyph["~"] = "\\(ti"
 }

@@ -11,7 +11,7 @@ import libraries
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = ("coordd", "coordctl", "coord-console", "coord-gateway", "coord-witness", "coord-zookeeper")
 # The programs load these on first use.
-LOADS = ("libedit.so.2", "libmicrohttpd.so.12", "libssl.so.3")
+LOADS = ("libedit.so.2", "libmicrohttpd.so.12", "libssl.so.3", "libyaml-0.so.2")
 SASL_PLUGINS = ("sasl2/libdigestmd5.so", "sasl2/libgssapiv2.so")
 # One archive of each package whose code is linked into the server (cmake/CoordGrpc.cmake).
 CONTAINS = ("libgrpc.a", "libabsl_base.a", "libre2.a", "libstdc++.a")

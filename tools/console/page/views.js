@@ -5,7 +5,6 @@ import { bytes, h, micros, name, number, plural, span, time, visible } from "./d
 
 const CLAIMS_SHOWN_MAX = 12,
   CHANGES_KEPT_MAX = 300,
-  CHANGES_FETCHED_MAX = 200,
   NAME_BYTES_MAX = 255;
 
 export const link = (view, query = {}) =>
@@ -24,6 +23,7 @@ const facts = (pairs) =>
     pairs.filter(Boolean).map(([term, value]) => [h("dt", term), h("dd", value)]),
   );
 const pathLink = (path) => h("a", { href: link("tree", { path }), "data-row": "" }, name(path));
+const changesLink = (path) => h("a", { href: link("changes", { path }) }, "Changes");
 const process = (who) => `${visible(who.host)} · pid ${who.pid}`;
 // `write` has the verb and the path, and what else writes.js needs for that verb.
 const action = (label, write) =>
@@ -93,9 +93,10 @@ export function content({ content: text, content_base64: base64 }) {
 
 const claimant = (c) => (c.kept ? `kept by ${visible(c.principal)}` : process(c));
 
-function claims(list, count, holds, now, verb) {
+// Only the page of the lock's node shows all claims; `path` is undefined there.
+function claims(list, count, holds, now, verb, path) {
   const shown = list
-    .slice(0, CLAIMS_SHOWN_MAX)
+    .slice(0, path === undefined ? list.length : CLAIMS_SHOWN_MAX)
     .map((c, i) =>
       h(
         holds ? "li.holder" : "li.waiter",
@@ -109,7 +110,11 @@ function claims(list, count, holds, now, verb) {
         ),
       ),
     );
-  return [shown, count > shown.length && h("li", `and ${number(count - shown.length)} more`)];
+  const more = `and ${number(count - shown.length)} more`;
+  return [
+    shown,
+    count > shown.length && h("li", path ? h("a", { href: link("tree", { path }) }, more) : more),
+  ];
 }
 
 function revoke({ path, sequencer, holders: [c] }) {
@@ -120,6 +125,7 @@ function revoke({ path, sequencer, holders: [c] }) {
 
 function lock(state, l, now, isElection) {
   const hasLeader = isElection && (l.content ?? l.content_base64) !== undefined;
+  const more = state.view === "tree" ? undefined : l.path;
   return h(
     "div.lock",
     h(
@@ -137,8 +143,8 @@ function lock(state, l, now, isElection) {
     hasLeader && content(l),
     h(
       "ul.queue",
-      claims(l.holders, l.holders_count, true, now, hasLeader ? "leads" : "holds"),
-      claims(l.waiters, l.waiters_count, false, now, "waits"),
+      claims(l.holders, l.holders_count, true, now, hasLeader ? "leads" : "holds", more),
+      claims(l.waiters, l.waiters_count, false, now, "waits", more),
     ),
   );
 }
@@ -324,6 +330,62 @@ function overview(state) {
   ];
 }
 
+// ---- the past ----
+
+const author = (a) =>
+  [visible(a.principal), a.host && process(a)].filter(Boolean).join(" · ") || "the cell";
+
+function brief({ status, content: text, cut }) {
+  const gaps = { none: "", lost: "not kept", forgotten: "forgotten", hidden: "hidden from you" };
+  if (status !== "known") return h("span.dim", gaps[status] ?? "unknown");
+  if (!text) return h("span.dim", text === "" ? "empty" : "binary");
+  return name(cut ? `${text}…` : text.replace(/\r?\n$/, ""));
+}
+
+function ending({ end, ended_by: by }) {
+  const words = { closed: "released", dead: "reported dead", restored: "ended by a restore" };
+  return `${words[end] ?? end}${by.principal || by.host ? ` by ${author(by)}` : ""}`;
+}
+
+const formerHolders = ({ changes: grants, next }) =>
+  grants?.length > 0 &&
+  card(
+    "Former holders",
+    null,
+    table(
+      ["Holder", "Token", "From", "To", "Waited", "Value", "End"],
+      grants.map((g) => [
+        author(g.author),
+        String(g.token),
+        time(g.granted_ms),
+        time(g.time_ms),
+        span(g.waited_ms),
+        brief(g.before),
+        ending(g),
+      ]),
+    ),
+    next ? h("p.dim", "'coordctl history' shows the earlier ones.") : null,
+  );
+
+function changeRow(state, c) {
+  const { kind, path, revision, before } = c;
+  const tones = { created: "good", wrote: "info", deleted: "bad" };
+  const isSetting = ["wrote", "deleted"].includes(kind) && !before.of_leader && !c.after.of_leader;
+  return [
+    pill(tones[kind] ?? "warn", kind),
+    pathLink(path),
+    [brief(before), c.follows_gap && h("div.dim", "Earlier writes are not kept.")],
+    brief(c.after),
+    author(c.author),
+    time(c.time_ms),
+    String(revision),
+    state.writable &&
+      isSetting &&
+      before.status === "known" &&
+      action("Put back", { verb: "Put back", path, revision }),
+  ];
+}
+
 // ---- the tree ----
 
 function crumbs(path) {
@@ -341,6 +403,7 @@ function crumbs(path) {
 // A text area turns every line end into LF, so only one kind can be put back.
 function details(state, path, node, after) {
   const generation = node.content_generation,
+    isLive = node.ephemeral || node.transient,
     isBinary = node.content === undefined,
     lineEnd = isBinary ? undefined : lineEndOf(node.content);
   const obstacle = isBinary
@@ -351,11 +414,21 @@ function details(state, path, node, after) {
     "div.stack",
     card(
       "Value",
-      state.writable && [
-        lineEnd &&
-          action("Edit", { verb: "Save", path, generation, content: node.content, lineEnd }),
-        !node.ephemeral && action("New child", { verb: "Create", path, generation: 0 }),
-        path !== "/" && action("Delete", { verb: "Delete", path, generation, next }),
+      [
+        state.writable && [
+          lineEnd &&
+            action("Edit", {
+              verb: "Save",
+              path,
+              generation,
+              content: node.content,
+              lineEnd,
+              isLive,
+            }),
+          !node.ephemeral && action("New child", { verb: "Create", path, generation: 0 }),
+          path !== "/" && action("Delete", { verb: "Delete", path, generation, next }),
+        ],
+        changesLink(path),
       ],
       content(node),
       state.writable && !lineEnd && h("p.dim", `${obstacle} Use 'coordctl put'.`),
@@ -387,11 +460,15 @@ function justBefore(text) {
 async function tree(state, get) {
   const path = state.query.path ?? state.root,
     { from } = state.query;
-  const node = await get("node", { path });
+  const [node, former] = await Promise.all([get("node", { path }), get("holders", { path })]);
   const folder = node.children_count > 0 ? path : parentOf(path);
   const isSelected = (c) => childOf(folder, c.name) === path;
   let after = state.query.after ?? (from && justBefore(from));
   let page = await get("children", { path: folder, after });
+  if (state.query.after && !from && page.children?.length === 0) {
+    after = undefined; // the last children of the folder have gone
+    page = await get("children", { path: folder });
+  }
   if (!node.error && folder !== path && !page.children?.some(isSelected)) {
     after = justBefore(path.slice(path.lastIndexOf("/") + 1));
     page = await get("children", { path: folder, after });
@@ -421,15 +498,21 @@ async function tree(state, get) {
       card(
         ["In ", name(folder)],
         search("Jump to name", "from", from ?? ""),
-        h("div.children", rows.length ? rows : empty(page.text ?? "No nodes here.")),
+        h(
+          "div.children",
+          rows.length ? rows : empty(page.text ?? (after ? "No further nodes." : "No nodes here.")),
+        ),
         pager(
           after && link("tree", { path: folder }),
           page.more && link("tree", { path: folder, after: page.children.at(-1)?.name }),
         ),
       ),
-      node.error ? card("Value", null, empty(node.text)) : details(state, path, node, after),
+      node.error
+        ? card("Value", changesLink(path), empty(node.text))
+        : details(state, path, node, after),
     ),
-  ];
+    formerHolders(former),
+  ].filter(Boolean);
 }
 
 // ---- sessions and changes ----
@@ -464,41 +547,55 @@ async function sessions(state, get) {
   ];
 }
 
-// Each round fetches at most the latest CHANGES_FETCHED_MAX revisions, and marks a gap before them.
-async function changes(state, get) {
-  const path = state.query.path ?? state.root,
-    newest = state.pulse?.status?.revision ?? 0;
+// A cell without a history still has its latest events. A gap between two rounds is marked.
+async function events(state, get, path) {
   if (state.feed?.path !== path) state.feed = { path, revision: null, events: [] };
   const feed = state.feed,
     seen = feed.revision;
-  const after = Math.max(seen ?? 0, newest - CHANGES_FETCHED_MAX, 0);
-  const page = await get("changes", { path, after });
-  if (!page.error && feed.revision === seen) {
-    const gap = seen !== null && (after > seen || page.skipped) ? [{ gap: true }] : [];
+  const page = await get("changes", { path, after: seen ?? 0 });
+  if (page.error) return empty(page.text);
+  if (feed.revision === seen) {
+    const gap = seen !== null && page.skipped ? [{ gap: true }] : [];
     feed.events = [...page.events.reverse(), ...gap, ...feed.events].slice(0, CHANGES_KEPT_MAX);
     feed.revision = page.revision;
   }
   const tones = { created: "good", content: "info", deleted: "bad" };
+  return table(
+    ["Change", "Path", "Revision", "Time"],
+    feed.events.map((e) =>
+      e.gap
+        ? ["", h("span.dim", "Some changes in between are not shown."), "", ""]
+        : [
+            pill(tones[e.event] ?? "warn", e.event),
+            pathLink(e.path),
+            String(e.revision),
+            time(e.time_ms),
+          ],
+    ),
+    "No change yet.",
+  );
+}
+
+async function changes(state, get) {
+  const path = state.query.path ?? state.root,
+    { after } = state.query;
+  const page = await get("past", { path, after });
+  const body = page.error
+    ? empty(page.text)
+    : page.changes
+      ? table(
+          ["Change", "Path", "Old value", "New value", "Who", "Time", "Revision", ""],
+          page.changes.map((c) => changeRow(state, c)),
+          page.next ? "None on this page." : "No change is recorded.",
+        )
+      : await events(state, get, path);
+  const next = page.next && link("changes", { path, after: page.next });
   return [
     card(
       "Changes, newest first",
       search("Below path", "path", path),
-      page.error
-        ? empty(page.text)
-        : table(
-            ["Change", "Path", "Revision", "Time"],
-            feed.events.map((e) =>
-              e.gap
-                ? ["", h("span.dim", "Some changes in between are not shown."), "", ""]
-                : [
-                    pill(tones[e.event] ?? "warn", e.event),
-                    pathLink(e.path),
-                    String(e.revision),
-                    time(e.time_ms),
-                  ],
-            ),
-            "No change yet.",
-          ),
+      body,
+      pager(after && link("changes", { path }), next),
     ),
   ];
 }

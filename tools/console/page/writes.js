@@ -7,11 +7,18 @@ import { $, h, update, visible } from "./dom.js";
 import { childOf, content, link } from "./views.js";
 
 const NOTICE_MS = 4000; // for a success that the person has waited for
+const LOOK_MS = 500; // between two looks at a lock that is being revoked
 const KINDS = {
   Save: { route: "put", question: "Edit", doing: "Saving", done: "saved" },
   Create: { route: "put", question: "New node in", doing: "Creating", done: "created" },
   Delete: { route: "delete", question: "Delete", doing: "Deleting", done: "deleted" },
   Revoke: { route: "revoke", question: "Revoke the lock", doing: "Revoking", done: "revoked" },
+  "Put back": {
+    route: "revert",
+    question: "Put back an old value of",
+    doing: "Putting back",
+    done: "put back",
+  },
 };
 const UNCERTAIN = ["MAYBE_APPLIED", "JEOPARDY", "EXPIRED", "INTERNAL", "STOPPED"];
 
@@ -49,16 +56,52 @@ function showNotices() {
 }
 
 function showDialog() {
-  const { verb, isPending, failure, theirs } = asked;
+  const { verb, isPending, failure, theirs, earlier } = asked;
   $("dialog .primary").textContent = isPending ? `${KINDS[verb].doing}…` : verb;
   $("dialog .primary").ariaDisabled = fields.name.readOnly = fields.content.readOnly = !!isPending;
   $("dialog [data-action=cancel]").textContent = isPending ? "Close" : "Cancel";
   $("#pending").hidden = !isPending;
   $("#failure").textContent = failure ?? "";
-  update($("#theirs"), theirs ? [h("div", "The value in the cell"), content(theirs)].flat() : []);
+  const shown = (title, value) => (value ? [h("div", title), content(value)].flat() : []);
+  update($("#theirs"), [
+    ...shown("The value in the cell", theirs),
+    ...shown("The value to put back", earlier),
+  ]);
 }
 
-export function ask(write) {
+// The person confirms with both whole values in view. Returns false if they cannot be shown.
+async function readBothValues(write) {
+  const { path, revision } = write;
+  const [node, earlier] = await Promise.all([
+    call("node", { path }),
+    call("earlier", { path, after: revision }),
+  ]);
+  const isGone = node.error === "NO_NODE";
+  write.failure =
+    earlier.text ??
+    (isGone
+      ? null
+      : (node.text ?? (node.ephemeral ? "the node now belongs to a running program" : null)));
+  if (write.failure) {
+    notify(
+      write,
+      "bad",
+      `${visible(path)} cannot be put back: ${write.failure}`,
+      button("Dismiss", () => dismiss(write)),
+    );
+    return false;
+  }
+  write.explanation = isGone ? "The node does not exist now, and will be created." : "";
+  Object.assign(write, {
+    earlier,
+    theirs: !isGone && node,
+    generation: node.content_generation ?? 0,
+  });
+  return !dialog.open;
+}
+
+export async function ask(write) {
+  if (write.verb === "Put back" && !write.earlier && !(await readBothValues(write))) return;
   const { route, question } = KINDS[write.verb];
   // An earlier success must not pass for the outcome of this write.
   for (const earlier of notices) if (!earlier.isPending && !earlier.failure) dismiss(earlier);
@@ -86,15 +129,33 @@ async function explain(write, { error, text }) {
   if (verb === "Create" || !["BAD_GENERATION", "NODE_EXISTS", "NO_NODE"].includes(error))
     return `${lead}: ${text}`;
   const node = await call("node", { path: write.path });
-  if (node.error === "NO_NODE" && verb === "Save") {
+  if (node.error === "NO_NODE" && verb === "Save" && write.isLive)
+    return `${lead}, because it has gone with the program that it belonged to.`;
+  if (node.error === "NO_NODE" && verb !== "Delete") {
     write.generation = 0;
-    return `${lead}, because somebody has deleted it. Save again to create it with your value.`;
+    return `${lead}, because somebody has deleted it. ${verb} again to create it with your value.`;
   }
   if (node.error === "NO_NODE") return `${path} is gone already.`;
   const conflict = `${lead}, because it has changed meanwhile.`;
   if (node.error) return `${conflict} Its value cannot be read: ${node.text}`;
   [write.theirs, write.generation] = [node, node.content_generation];
-  return `${conflict} ${verb} again to ${verb === "Save" ? "overwrite it with your value" : "delete it anyway"}.`;
+  write.isLive = node.ephemeral || node.transient;
+  return `${conflict} ${verb} again to ${verb === "Delete" ? "delete it anyway" : "overwrite it with your value"}.`;
+}
+
+// The cell accepts a revocation at once, but the holder keeps the lock while it ends its work.
+async function awaitPassing(write) {
+  const { path, sequencer } = write;
+  for (let isTold = false; ; isTold = true) {
+    const { error, locks } = await call("node", { path });
+    if (error ? error === "NO_NODE" : locks[0]?.sequencer !== sequencer) return;
+    if (!isTold) {
+      if (isAsked(write)) dialog.close();
+      const text = `${visible(path)} is being revoked. Its holder keeps the lock until it has ended its work, or its lease ends.`;
+      notify(write, "info", text);
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
 }
 
 export async function send() {
@@ -109,10 +170,11 @@ export async function send() {
   notify(write, "info", `${doing} ${visible(path)}… The cell has not answered yet.`);
   const answer = await call(
     route,
-    { path, generation: write.generation },
+    { path, generation: write.generation, after: write.revision },
     { method: "POST", body },
   );
   write.failure = answer.error ? await explain(write, answer) : null;
+  if (!write.failure && write.verb === "Revoke") await awaitPassing(write);
   write.isPending = false;
   const close = button("Dismiss", () => dismiss(write));
   if (!write.failure) {

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: coord
 description: A cell of the lock service Coord, which heals by itself
-version: 0.13.0
-appVersion: "0.13.0"
+version: 0.14.0
+appVersion: "0.14.0"
 kubeVersion: ">=1.26.0-0"

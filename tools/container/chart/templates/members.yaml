@@ -39,9 +39,9 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.storage.size | quote }}}
-{{- if and $restarts (not $ready) (include "coord.isNew" .) }}
+{{- if and $restarts (not $ready) }}
 ---
-# A rolling update waits for its first pod, and no pod of a new cell is ready alone. This hook makes Helm
+# A rolling update waits for its first pod, and no pod is ready without a majority. This hook makes Helm
 # delete the old StatefulSet, so all pods start with the corrected values. Their volumes stay.
 apiVersion: apps/v1
 kind: StatefulSet
