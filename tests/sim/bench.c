@@ -33,7 +33,8 @@ void bench_begin(struct sim *s)
     truth_init(&s->truth, &s->journal, 1);
     model_init(&s->model, &s->journal,
                &(struct model_listener){check_belief_on_grant, check_belief_on_expiry,
-                                        check_delay_began, check_delay_over, check_keep_over, s},
+                                        check_delay_began, check_delay_over, check_keep_over,
+                                        check_stuck_on_expiry, s},
                0);
     disk_init(&s->servers[0].disk, on_write, s);
     s->servers[0].id = 1;

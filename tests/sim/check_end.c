@@ -139,9 +139,12 @@ static void compare_state(struct sim *s, const struct server *n)
 
 void check_end(struct sim *s)
 {
-    for (uint32_t i = 0; i < s->servers_count; i++)
-        if (can_catch_up(s, &s->servers[i]))
+    for (uint32_t i = 0; i < s->servers_count; i++) {
+        if (can_catch_up(s, &s->servers[i])) {
             compare_state(s, &s->servers[i]);
+            check_past(&s->servers[i], true);
+        }
+    }
     for (uint32_t i = 0; i < s->swarm.clients; i++)
         watcher_settled(&s->clients[i]);
     check_never_written(s);

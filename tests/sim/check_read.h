@@ -2,7 +2,8 @@
  *
  * An answer stands at its revision: not below anything shown to anybody before
  * the call was made, not above what is chosen, and true at that point by the
- * model. Together this is linearizability, for revisions order all changes. */
+ * model. Together this is linearizability, for revisions order all changes.
+ * For a read of a command, the start of the command counts (player_span.c). */
 #ifndef TESTS_SIM_CHECK_READ_H
 #define TESTS_SIM_CHECK_READ_H
 

@@ -65,7 +65,8 @@ static void keepalive_answers(struct host *h, const struct host_input *input,
                 client_step(c, &(struct client_event){.kind = CLIENT_EVENT_KEEPALIVE,
                                                       .status = (enum err)a->status,
                                                       .stamp = a->stamp,
-                                                      .sessions_count = r->sessions_count});
+                                                      .sessions_count = r->sessions_count,
+                                                      .quorum_trip_ms = r->quorum_trip_ms});
         }
     }
     if (r->redirect == NULL)
@@ -135,6 +136,8 @@ static void handle(struct host *h, const struct host_input *input)
         break;
     case REPLICA_STREAM_ZOOKEEPER:
         zookeeper_input(h, input);
+        break;
+    case REPLICA_STREAM_STALE: /* the players make their stale reads as calls */
         break;
     }
 }

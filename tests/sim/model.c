@@ -29,6 +29,7 @@ void model_init(struct model *m, struct journal *journal, const struct model_lis
     root->alive = true;
     root->instance = root->content_generation = root->lock_generation = 1;
     root->children_generation = 1;
+    root->content_hash = hash_bytes(0, slice_of(NULL, 0));
     m->changed = false;
 }
 
@@ -45,6 +46,7 @@ void model_release(struct model *m)
     free(m->lists);
     free(m->events);
     free(m->revision_after);
+    free(m->past_after);
     free(m->written);
     memset(m, 0, sizeof(*m));
 }
@@ -212,6 +214,11 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
         return model_transaction(m, s, c->transaction);
     case COORD__V1__COMMAND__OP_FORCE_UNLOCK:
         return model_force_unlock(m, c->force_unlock);
+    case COORD__V1__COMMAND__OP_ACKNOWLEDGE_REVOKED:
+        return model_acknowledge_revoked(m, session, c->acknowledge_revoked);
+    case COORD__V1__COMMAND__OP_EXPIRE_REVOKED:
+        model_expire_revoked(m, c->expire_revoked);
+        return ERR_OK;
     case COORD__V1__COMMAND__OP_KILL_SESSION:
         return kill_session(m, c->kill_session);
     case COORD__V1__COMMAND__OP_END_LOCK_DELAY:
@@ -227,6 +234,12 @@ static enum err apply_one(struct model *m, struct model_session *s, const Coord_
     case COORD__V1__COMMAND__OP_SET_QUOTA:
         if (c->set_quota->limits[0]->kind == COORD__V1__QUOTA_LIMIT__KIND__WAITS)
             m->waits_max = c->set_quota->limits[0]->limit;
+        return ERR_OK;
+    case COORD__V1__COMMAND__OP_SET_HISTORY:
+        model_set_history(m, c->set_history);
+        return ERR_OK;
+    case COORD__V1__COMMAND__OP_FORGET:
+        m->journal->counts[COUNT_PAST_FORGETS]++;
         return ERR_OK;
     case COORD__V1__COMMAND__OP_KEEP_CLOCK:
     case COORD__V1__COMMAND__OP_HAND_OVER:
@@ -278,6 +291,7 @@ static void apply_command(struct model *m, const Coord__V1__Command *c)
     m->changed = m->content_set = false;
     m->pins = c->pins;
     m->ends_values = c->level >= LEVEL_HOLDERS;
+    m->past.is_due |= c->level >= LEVEL_HISTORY;
     m->caller = c->session;
     if (c->session != 0)
         apply_in_session(m, c);
@@ -302,6 +316,7 @@ static void apply_batch(struct model *m, const struct log_entry *entry)
         return;
     }
     m->batch_after = m->revision;
+    model_begin_batch(m, batch);
     for (size_t i = 0; i < batch->n_commands; i++)
         apply_command(m, batch->commands[i]);
     coord__v1__batch__free_unpacked(batch, NULL);
@@ -321,6 +336,8 @@ void model_follow(struct model *m, const struct truth *t)
             m->revision_after_capacity = 2 * m->slot + 512;
             m->revision_after = check_realloc(m->revision_after, m->revision_after_capacity *
                                                                      sizeof(m->revision_after[0]));
+            m->past_after =
+                check_realloc(m->past_after, m->revision_after_capacity * sizeof(m->past));
         }
         if (entry->kind == ENTRY_BATCH) {
             apply_batch(m, entry);
@@ -331,6 +348,7 @@ void model_follow(struct model *m, const struct truth *t)
                 m->leader_ballot = ballot;
         }
         m->revision_after[m->slot] = m->revision;
+        m->past_after[m->slot] = m->past;
         journal_trace(m->journal, "slot %" PRIu64 " is chosen, kind %" PRIu32 ", revision %" PRIu64,
                       m->slot, entry->kind, m->revision);
     }

@@ -37,12 +37,13 @@ struct model_version {
     bool exclusive;                      /* the one holder is */
     bool delayed;                        /* nobody is let in yet */
     uint64_t holders[MODEL_HOLDERS_MAX]; /* generations of their grants */
+    uint64_t permanent_from;             /* the node was transient before this revision */
     uint64_t lock_changed;               /* revision of the last grant or release */
 };
 
 struct model_claim {
     uint64_t session, seq, handle, generation; /* generation 0: waits */
-    bool exclusive, sets_content, revoked;
+    bool exclusive, sets_content, revoked, acknowledged;
     bool awaits_permits;
     uint32_t permits;    /* not 0: it waits for a permit */
     uint32_t stop_level; /* of a stop: the feature level at which it came; else 0 */
@@ -92,6 +93,13 @@ struct model_session {
     uint32_t answers_count, answers_capacity;
 };
 
+/* What reads of the past depend on, besides the versions. */
+struct model_past {
+    uint64_t time_ms;
+    uint64_t since; /* the revision at which recording began; 0: it is off */
+    bool is_due;    /* a command has shown a feature level that has a history */
+};
+
 /* What the checks of beliefs want to hear at once. */
 struct model_listener {
     void (*granted)(void *context, uint32_t path, uint64_t session, bool exclusive);
@@ -99,6 +107,7 @@ struct model_listener {
     void (*delayed)(void *context, uint32_t path, uint32_t delay_ms);
     void (*delay_over)(void *context, uint32_t path);
     void (*keep_over)(void *context, int64_t asked_ns, uint64_t keep_ms);
+    void (*revoked_over)(void *context, uint64_t session, uint64_t handle);
     void *context;
 };
 
@@ -123,6 +132,8 @@ struct model {
     uint32_t history_first;   /* of `events`: the first that is kept */
     uint64_t *revision_after; /* owned; by slot */
     uint64_t revision_after_capacity;
+    struct model_past past, *past_after; /* owned; by slot, and as long as revision_after */
+    bool is_past_started, has_past_days, has_past_bytes;
     uint8_t *written; /* owned; by the number that a content begins with */
     uint64_t written_capacity;
     uint64_t last_grant[32]; /* generation, by path */

@@ -175,6 +175,7 @@ bool model_permits(struct model *m, const Coord__V1__Command *c)
     case COORD__V1__COMMAND__OP_KILL_SESSION:
         return permits_kill(m, c);
     case COORD__V1__COMMAND__OP_SET_QUOTA:
+    case COORD__V1__COMMAND__OP_SET_HISTORY:
         return !model_has_list(m, NULL) || administers(m, who, "/");
     case COORD__V1__COMMAND__OP_SET_ACL:
         return administers(m, who, c->set_acl->path);

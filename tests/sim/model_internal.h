@@ -52,6 +52,9 @@ enum err model_cancel(struct model *m, uint64_t session, uint64_t acquire_seq);
 void model_leave_locks(struct model *m, uint64_t session, bool died);
 void model_leave_lines(struct model *m, uint64_t session);
 enum err model_force_unlock(struct model *m, const Coord__V1__ForceUnlock *c);
+enum err model_acknowledge_revoked(struct model *m, uint64_t session,
+                                   const Coord__V1__AcknowledgeRevoked *c);
+void model_expire_revoked(struct model *m, const Coord__V1__ExpireRevoked *c);
 void model_end_delay(struct model *m, const Coord__V1__EndLockDelay *c);
 enum err model_guard(const struct model *m, const char *sequencer);
 bool model_locked_by_others(const struct model *m, uint32_t path, uint64_t session,
@@ -84,6 +87,10 @@ void model_admit(struct model *m);
 
 /* model.c. It moves the other sessions. */
 struct model_session *model_add_session(struct model *m);
+
+/* model_past.c */
+void model_begin_batch(struct model *m, const Coord__V1__Batch *batch);
+void model_set_history(struct model *m, const Coord__V1__SetHistory *c);
 
 /* model_keep.c */
 enum err model_keep(struct model *m, uint64_t session, uint64_t seq, const Coord__V1__Keep *c);

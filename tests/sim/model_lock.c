@@ -227,8 +227,10 @@ enum err model_acquire(struct model *m, const Coord__V1__Command *command, bool 
     if (!is_free && m->waits_max != UINT64_MAX && waits_count(m, session) >= m->waits_max)
         return ERR_QUOTA;
     if (c->transient && owner == 0 &&
-        model_right(m, command->principal, c->path, m->revision) >= RIGHT_WRITE)
+        model_right(m, command->principal, c->path, m->revision) >= RIGHT_WRITE) {
         p->transient = model_now(m, path)->instance;
+        p->versions[p->versions_count - 1].permanent_from = UINT64_MAX; /* takes no revision */
+    }
     struct model_content content = {0, 0, 0};
     bool sets = c->on_grant_case == COORD__V1__ACQUIRE__ON_GRANT_CONTENT;
     if (sets)
@@ -290,6 +292,15 @@ enum err model_cancel(struct model *m, uint64_t session, uint64_t acquire_seq)
     return ERR_OK;
 }
 
+/* Of two delays the longer counts, in full. */
+static void begin_delay(struct model *m, struct model_path *p, uint32_t delay_ms)
+{
+    p->delay_ms = p->delay != 0 && p->delay_ms > delay_ms ? p->delay_ms : delay_ms;
+    p->delay = model_step(m);
+    m->journal->counts[COUNT_LOCK_DELAYS]++;
+    m->listener.delayed(m->listener.context, path_index(p->text), p->delay_ms);
+}
+
 /* Takes the session's claims of one path out, the waiting ones only or all. */
 static void leave(struct model *m, uint32_t path, uint64_t session, bool lines_only, bool died)
 {
@@ -314,13 +325,8 @@ static void leave(struct model *m, uint32_t path, uint64_t session, bool lines_o
             model_left_line(m, path);
         return;
     }
-    if (delay_ms > 0) {
-        /* Of two delays the longer counts, in full. */
-        p->delay_ms = p->delay != 0 && p->delay_ms > delay_ms ? p->delay_ms : delay_ms;
-        p->delay = model_step(m);
-        m->journal->counts[COUNT_LOCK_DELAYS]++;
-        m->listener.delayed(m->listener.context, path_index(p->text), p->delay_ms);
-    }
+    if (delay_ms > 0)
+        begin_delay(m, p, delay_ms);
     if (let_in(m, path) > 0)
         m->journal->counts[COUNT_HAND_OFFS]++;
     model_show_lock(m, path);
@@ -338,7 +344,7 @@ void model_leave_locks(struct model *m, uint64_t session, bool died)
         leave(m, i, session, false, died);
 }
 
-/* Whoever holds it holds it until it lets go, or its session is over. */
+/* Whoever holds it holds it until it lets go, its session is over, or its own time is. */
 enum err model_force_unlock(struct model *m, const Coord__V1__ForceUnlock *c)
 {
     uint32_t path = model_find(m, c->path);
@@ -359,6 +365,48 @@ enum err model_force_unlock(struct model *m, const Coord__V1__ForceUnlock *c)
     }
     m->journal->counts[COUNT_LOCKS_FORCED]++;
     return ERR_OK;
+}
+
+/* Returns NULL if no such grant is revoked. */
+static struct model_claim *find_revoked(struct model *m, uint64_t session, uint64_t handle,
+                                        uint64_t generation, uint32_t *ret_path)
+{
+    for (uint32_t i = 0; i < m->paths_count; i++)
+        for (uint32_t k = 0; k < m->paths[i].claims_count; k++) {
+            struct model_claim *claim = &m->paths[i].claims[k];
+            if (claim->revoked && claim->session == session && claim->handle == handle &&
+                claim->generation == generation) {
+                *ret_path = i;
+                return claim;
+            }
+        }
+    return NULL;
+}
+
+enum err model_acknowledge_revoked(struct model *m, uint64_t session,
+                                   const Coord__V1__AcknowledgeRevoked *c)
+{
+    uint32_t path;
+    struct model_claim *claim = find_revoked(m, session, c->handle, c->generation, &path);
+    if (claim == NULL)
+        return ERR_NOT_HELD;
+    claim->acknowledged = true;
+    return ERR_OK;
+}
+
+/* Only that grant ends, as if its holder had died. */
+void model_expire_revoked(struct model *m, const Coord__V1__ExpireRevoked *c)
+{
+    uint32_t path;
+    const struct model_claim *claim = find_revoked(m, c->session, c->handle, c->generation, &path);
+    if (c->ballot < m->leader_ballot || claim == NULL || !claim->acknowledged)
+        return;
+    struct model_path *p = &m->paths[path];
+    m->journal->counts[COUNT_REVOKED_LOCKS_EXPIRED]++;
+    m->listener.revoked_over(m->listener.context, c->session, c->handle);
+    if (claim->lock_delay_ms > 0 && model_now(m, path)->owner == 0)
+        begin_delay(m, p, claim->lock_delay_ms);
+    give_back(m, path, (uint32_t)(claim - p->claims), false);
 }
 
 void model_end_delay(struct model *m, const Coord__V1__EndLockDelay *c)

@@ -219,8 +219,10 @@ enum err model_make_for_lock(struct model *m, const char *path, bool transient)
 {
     uint32_t first = m->events_count;
     enum err e = make(m, path, true, 0, (ProtobufCBinaryData){0});
-    for (uint32_t i = first; transient && i < m->events_count; i++)
+    for (uint32_t i = first; transient && i < m->events_count; i++) {
         m->paths[m->events[i].path].transient = m->revision;
+        model_change(m, m->events[i].path)->permanent_from = UINT64_MAX;
+    }
     return e;
 }
 
@@ -243,16 +245,25 @@ bool model_remove_spent(struct model *m, uint32_t path)
     return true;
 }
 
+/* No reader sees a difference, so this makes no new version. */
+static void end_transience(struct model *m, struct model_path *p)
+{
+    if (p->transient != 0 && p->versions_count > 0 &&
+        p->versions[p->versions_count - 1].instance == p->transient)
+        p->versions[p->versions_count - 1].permanent_from = m->revision + !m->changed;
+    p->transient = 0;
+}
+
 /* Backwards, because a path is named after its parent. */
 void model_sweep_transient(struct model *m)
 {
     for (uint32_t i = m->paths_count; i-- > 0;) {
         if (m->paths[i].pinned)
-            m->paths[i].transient = 0;
+            end_transience(m, &m->paths[i]);
         m->paths[i].pinned = false;
         if (m->paths[i].transient == 0 || has_lock_within(m, m->paths[i].text))
             continue;
         (void)model_remove_spent(m, i);
-        m->paths[i].transient = 0;
+        end_transience(m, &m->paths[i]);
     }
 }

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "libcoord/src/session/confirmation.h"
 #include "libcoord/src/session/session.h"
 
 struct client;
@@ -60,6 +61,7 @@ struct call {
     enum op op;
     uint32_t path;
     uint64_t floor;   /* the highest revision that anybody had been shown before */
+    uint64_t span;    /* of a command's read, whose floor is the command's; else 0 */
     uint64_t content; /* number of what it writes; 0: none */
     uint64_t contents[PLAYER_CHANGES_MAX]; /* of a transaction's changes likewise */
     uint32_t changes;
@@ -78,7 +80,16 @@ struct call {
     size_t record;      /* its place in the history, from 1; 0: none */
 };
 
+/* The present command of player_span.c. */
+struct player_span {
+    struct confirmation confirmation;
+    uint64_t number, floor;
+    uint64_t term; /* of its last answer */
+    uint32_t reads_left;
+};
+
 struct player {
+    struct player_span span;
     struct call *calls; /* owned: unanswered ones */
     uint32_t calls_count, calls_capacity;
     struct call *executes; /* owned: unanswered ones without a session */

@@ -182,6 +182,7 @@ void player_answered(struct client *c, const struct client_effect *e)
                   call.token, op_text(call.op), path_text(call.path), err_name(e->status),
                   revision);
     tally(s, &call, e->status);
+    player_span_note(c, &call, e->answer);
     record_answer(c, &call, e->status, e->status == ERR_EXPIRED && certainly_not(&call, e),
                   e->answer);
     if (certainly_not(&call, e))

@@ -383,6 +383,8 @@ void player_read(struct client *c, enum op op, uint32_t path)
     r.freshness = player_freshness(c->sim, call);
     r.cache =
         op == OP_GET && r.freshness == COORD__V1__FRESHNESS__LEASE && player_is_caching(c->sim);
+    Coord__V1__Confirmation confirmation;
+    player_span_ask(c, call, &r, &confirmation);
     struct call copy = *call;
     check.sequencer = copy.sequencer;
     trace_call(c, &copy);

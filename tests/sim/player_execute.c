@@ -76,6 +76,34 @@ static void set_quota(struct client *c)
     send_execute(c, new_execute(c, OP_WATCH, 0), &r); /* nothing to compare */
 }
 
+void player_change_history(struct client *c, uint32_t path)
+{
+    static const uint64_t budgets[] = {0, 1000, 3000, 3000, 10000, 10000, 30000, 30000, 100000};
+    struct prng *random = &c->sim->work_random;
+    Coord__V1__ExecuteRequest r = COORD__V1__EXECUTE_REQUEST__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+    Coord__V1__SetHistory limits = COORD__V1__SET_HISTORY__INIT;
+    Coord__V1__Forget forget = COORD__V1__FORGET__INIT;
+    if (prng_chance(random, 1, 3)) {
+        forget.subtree = prng_chance(random, 1, 3);
+        forget.path = (char *)(forget.subtree ? "/dir" : path_text(path));
+        write.op_case = COORD__V1__WRITE__OP_FORGET;
+        write.forget = &forget;
+    } else {
+        limits.new_bytes_case = COORD__V1__SET_HISTORY__NEW_BYTES_BYTES;
+        limits.bytes = budgets[prng_below(random, sizeof(budgets) / sizeof(budgets[0]))];
+        if (prng_chance(random, 1, 2)) {
+            limits.new_days_case = COORD__V1__SET_HISTORY__NEW_DAYS_DAYS;
+            limits.days = prng_below(random, 10);
+        }
+        write.op_case = COORD__V1__WRITE__OP_SET_HISTORY;
+        write.set_history = &limits;
+    }
+    r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_WRITE;
+    r.write = &write;
+    send_execute(c, new_execute(c, OP_WATCH, 0), &r); /* check_past.c sees what it did */
+}
+
 /* Sets or removes an access list. The list of /final comes before that of the root, and lets every
  * client make its last write. */
 static void set_list(struct client *c)
@@ -125,6 +153,7 @@ void player_execute(struct client *c)
     Coord__V1__Write write = COORD__V1__WRITE__INIT;
     Coord__V1__Get get = COORD__V1__GET__INIT;
     Coord__V1__GetStatus status = COORD__V1__GET_STATUS__INIT;
+    Coord__V1__Confirmation confirmation;
     Coord__V1__Put put = COORD__V1__PUT__INIT;
     uint8_t content[8];
     uint32_t path = PATHS_DATA + (uint32_t)prng_below(&s->work_random, s->swarm.data_paths);
@@ -198,6 +227,7 @@ void player_execute(struct client *c)
         get.path = (char *)path_text(path);
         read.op_case = COORD__V1__READ__OP_GET;
         read.get = &get;
+        player_span_ask(c, call, &read, &confirmation);
         r.request_case = COORD__V1__EXECUTE_REQUEST__REQUEST_READ;
         r.read = &read;
         break;
@@ -234,6 +264,7 @@ static void answered(struct client *c, const struct call *call, const Coord__V1_
         c->player.guess_leader = call->server;
     }
     record_answer(c, call, status, false, a);
+    player_span_note(c, call, a);
     bool unknown = status == ERR_MAYBE_APPLIED || status == ERR_INTERNAL;
     if (status != ERR_OK && !unknown)
         player_never_of(&c->player, call);

@@ -28,10 +28,18 @@ void player_add_hold(struct player *p, const struct hold *hold);
 bool player_give_lock(struct client *c, struct call *call);
 /* One call without a session, at most once, to some server. */
 void player_execute(struct client *c);
+/* Gives the history room for a few entries, turns it off or on, or blanks the values of a path. */
+void player_change_history(struct client *c, uint32_t path);
 /* Ask a leader, or who once was one, to hand over. */
 void player_step_down(struct client *c);
 /* How fresh the read must be; noted in the call. */
 Coord__V1__Freshness player_freshness(struct sim *s, struct call *call);
+/* Makes the read part of the client's present command, if the run has commands. The read then
+ * points to `room`. */
+void player_span_ask(struct client *c, struct call *call, Coord__V1__Read *read,
+                     Coord__V1__Confirmation *room);
+/* `a` may be NULL. */
+void player_span_note(struct client *c, const struct call *call, const Coord__V1__Answer *a);
 /* Whether it cares for caches now. */
 bool player_is_caching(struct sim *s);
 

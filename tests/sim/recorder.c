@@ -202,7 +202,7 @@ static void invoke(struct client *c, struct call *call, struct history_call *h)
     h->number = call->token;
     h->invoked_ns = c->sim->now_ns;
     h->principal = access_principal(c->sim, c->index);
-    h->freshness = call->stale ? HISTORY_STALE : HISTORY_LEASE;
+    h->freshness = call->stale || call->span != 0 ? HISTORY_STALE : HISTORY_LEASE;
     call->record = history_invoke(c->sim->history, h) + 1;
 }
 

@@ -103,6 +103,7 @@ struct server {
     struct replica_view view;          /* after the last step */
     const struct blob *judged_message; /* the last one of this step; only compared */
     uint64_t judged_slot;              /* rows up to it were compared in this life (truth_rows) */
+    uint64_t past_slot;                /* at which check_past has last read its past */
     struct timers_check timers;
 };
 

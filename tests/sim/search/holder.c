@@ -82,6 +82,7 @@ static void obey(struct holder *h, struct holder_server *s, const struct search_
         s->errands[o->errand] = NULL;
         break;
     case SEARCH_NEXT_ADDRESS:
+    case SEARCH_NUDGE:
     case SEARCH_WAKE:
         break;
     }

@@ -39,12 +39,13 @@ static struct judged_link *link_of(struct cell *c, uint64_t session)
     return &j->links[session];
 }
 
-/* By force: it is killed, or a lock of it is revoked. */
+/* By force: it is killed, or a lock of it is revoked and not acknowledged. */
 static bool is_held(const struct model *m, uint64_t session)
 {
     for (uint32_t i = 0; i < m->paths_count; i++)
         for (uint32_t k = 0; k < m->paths[i].claims_count; k++)
-            if (m->paths[i].claims[k].session == session && m->paths[i].claims[k].revoked)
+            if (m->paths[i].claims[k].session == session && m->paths[i].claims[k].revoked &&
+                !m->paths[i].claims[k].acknowledged)
                 return true;
     return model_session(m, session)->killed;
 }
@@ -210,6 +211,7 @@ static bool apply_over(struct cell *c, const struct input *in)
     Coord__V1__Command command = COORD__V1__COMMAND__INIT;
     Coord__V1__ExpireSession lease = COORD__V1__EXPIRE_SESSION__INIT;
     Coord__V1__ExpireKept kept = COORD__V1__EXPIRE_KEPT__INIT;
+    Coord__V1__ExpireRevoked revoked = COORD__V1__EXPIRE_REVOKED__INIT;
     Coord__V1__EndLockDelay delay = COORD__V1__END_LOCK_DELAY__INIT;
     char path[LIMIT_PATH_BYTES + 1] = "";
 
@@ -224,6 +226,12 @@ static bool apply_over(struct cell *c, const struct input *in)
         kept.ends_ms = in->ends_ms;
         command.op_case = COORD__V1__COMMAND__OP_EXPIRE_KEPT;
         command.expire_kept = &kept;
+    } else if (in->kind == INPUT_REVOKED_OVER) {
+        revoked.session = in->session;
+        revoked.handle = in->handle;
+        revoked.generation = in->generation;
+        command.op_case = COORD__V1__COMMAND__OP_EXPIRE_REVOKED;
+        command.expire_revoked = &revoked;
     } else {
         delay.path = memcpy(path, in->path.data, in->path.length);
         delay.instance = in->instance;

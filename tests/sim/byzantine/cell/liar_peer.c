@@ -236,6 +236,13 @@ static void say_all_is_over(struct cell *c, const struct server *n)
                      &(struct input){.kind = INPUT_LEASE_OVER,
                                      .session = s.session,
                                      .renewal = state_link(state, s.session)->renewal});
+    for (struct state_session s = {0}; state_session_next(state, s.session, &s);)
+        for (struct state_revoked r = {0}; state_revoked_next(state, s.session, r.handle, &r);)
+            spread_input(c, n,
+                         &(struct input){.kind = INPUT_REVOKED_OVER,
+                                         .session = s.session,
+                                         .handle = r.handle,
+                                         .generation = r.generation});
     if (state_delay_next(state, slice_of(NULL, 0), &delay))
         spread_input(c, n,
                      &(struct input){.kind = INPUT_DELAY_OVER,

@@ -50,13 +50,16 @@ static const char *const names[CELL_OWN_TALLIES] = {
 };
 
 /* Of the journal; they follow this folder's own tallies. */
-static const enum count shown[] = {
-    COUNT_CRASHES,          COUNT_PARTITIONS,          COUNT_DISK_FULL,
-    COUNT_CHECKPOINTS,      COUNT_TAKE_OVERS,          COUNT_WRITES_ACKNOWLEDGED,
-    COUNT_READS_ANSWERED,   COUNT_WATCH_EVENTS,        COUNT_GRANTS,
-    COUNT_LOCK_DELAYS,      COUNT_LOCKS_KEPT,          COUNT_LOCKS_FORCED,
-    COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED, COUNT_STATES_LOST,
-    COUNT_STATES_FLIPPED,   COUNT_TRANSFERS,           COUNT_DENIALS};
+static const enum count shown[] = {COUNT_CRASHES,          COUNT_PARTITIONS,
+                                   COUNT_DISK_FULL,        COUNT_CHECKPOINTS,
+                                   COUNT_TAKE_OVERS,       COUNT_WRITES_ACKNOWLEDGED,
+                                   COUNT_READS_ANSWERED,   COUNT_WATCH_EVENTS,
+                                   COUNT_GRANTS,           COUNT_LOCK_DELAYS,
+                                   COUNT_LOCKS_KEPT,       COUNT_LOCKS_FORCED,
+                                   COUNT_SESSIONS_EXPIRED, COUNT_JEOPARDIES_SURVIVED,
+                                   COUNT_STATES_LOST,      COUNT_STATES_FLIPPED,
+                                   COUNT_TRANSFERS,        COUNT_DENIALS,
+                                   COUNT_STUCK_HOLDERS,    COUNT_REVOKED_LOCKS_EXPIRED};
 enum { SHOWN_COUNT = sizeof shown / sizeof shown[0] };
 _Static_assert(CELL_OWN_TALLIES + (int)SHOWN_COUNT <= (int)CELL_TALLIES_MAX, "they fit");
 
