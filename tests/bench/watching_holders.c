@@ -1,11 +1,11 @@
 /* watching_holders.c - clients that each hold a lock and follow /config, on a connection of their
  * own.
  *
- *     watching_holders NAME COUNT BYTES value|read|cached
+ *     watching_holders NAME COUNT BYTES value|read|cached|follow
  *
- * They get the value with its event, read it after the event, or poll it through the cache. Once
- * all hold their locks, a line is printed whenever one of two numbers changes: how many have a
- * value of BYTES, and how many locks have lapsed. */
+ * They get the value with its event, read it after the event, poll it through the cache, or let a
+ * keeper follow it. Once all hold their locks, a line is printed whenever one of two numbers
+ * changes: how many have a value of BYTES, and how many locks have lapsed. */
 #define _GNU_SOURCE
 #include <coord/coord.h>
 #include <pthread.h>
@@ -50,6 +50,12 @@ static void on_event(void *context, const coord_event *event)
         h->has_value = false;
 }
 
+static void on_view(void *context, const coord_view *view)
+{
+    struct holder *h = context;
+    h->has_value = view->length == value_bytes;
+}
+
 static void *poll_cache(void *context)
 {
     struct holder *h = context;
@@ -72,12 +78,21 @@ static void start(struct holder *h, const char *path, const char *way)
     unsigned kinds = COORD_WATCH_CONTENT | (strcmp(way, "value") == 0 ? COORD_WATCH_VALUE : 0);
     coord_client *client;
     coord_watch *watch;
+    coord_keeper *keeper;
+    bool follows = strcmp(way, "follow") == 0;
     pthread_t thread;
 
-    must(coord_client_open(NULL, NULL, &client));
-    must(coord_session_open(client, NULL, &h->session));
+    if (follows) {
+        must(coord_keeper_connect(NULL, NULL, NULL, &keeper));
+        must(coord_keeper_borrow(keeper, CALL_MS, &h->session));
+    } else {
+        must(coord_client_open(NULL, NULL, &client));
+        must(coord_session_open(client, NULL, &h->session));
+    }
     must(coord_lock_path(h->session, path, NULL, CALL_MS, &h->lock));
-    if (strcmp(way, "cached") != 0)
+    if (follows)
+        must(coord_keeper_follow(keeper, "/config", on_view, h, NULL));
+    else if (strcmp(way, "cached") != 0)
         must(coord_watch_open(h->session, "/config", kinds, on_event, h, CALL_MS, NULL, &watch));
     else if (pthread_create(&thread, NULL, poll_cache, h) != 0)
         exit(1);

@@ -30,6 +30,8 @@ static const ProtobufCMessageDescriptor *type_of(enum replica_stream_kind kind)
         return &coord__v1__keep_alive_reply__descriptor;
     case REPLICA_STREAM_ZOOKEEPER:
         return &coord__v1__zoo_keeper_reply__descriptor;
+    case REPLICA_STREAM_STALE:
+        return &coord__v1__stale_reply__descriptor;
     case REPLICA_STREAM_EXECUTE:
         break;
     }

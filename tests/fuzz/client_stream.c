@@ -19,6 +19,7 @@ enum {
     OP_UNSTICK,
     OP_FULL,
     OP_RESTART,
+    OP_STALE, /* like the first three */
     OPS,
 };
 enum { SLOTS = 8, WAIT_STEPS = 100 };
@@ -32,6 +33,8 @@ const ProtobufCMessageDescriptor *fuzz_type(uint8_t op)
         return &coord__v1__keep_alive_request__descriptor;
     case OP_EXECUTE:
         return &coord__v1__execute_request__descriptor;
+    case OP_STALE:
+        return &coord__v1__stale_request__descriptor;
     default:
         return NULL;
     }
@@ -59,6 +62,9 @@ static void play(struct cell *c, uint64_t slots[SLOTS], const struct fuzz_part *
         break;
     case OP_EXECUTE:
         say(c, slot, REPLICA_STREAM_EXECUTE, part->bytes);
+        break;
+    case OP_STALE:
+        say(c, slot, REPLICA_STREAM_STALE, part->bytes);
         break;
     case OP_CLOSE:
         cell_close(c, *slot);

@@ -100,7 +100,7 @@ READS = [m.Read(get=m.Get(path="/a")), m.Read(stat=m.GetStat(path="/a")),
 WATCHES = [m.Watch(id=1, path="/a", content=True, lock=True, children=True, value=True),
            m.Watch(id=2, path="/", subtree=True, content=True, known_revision=1),
            m.Watch(id=3, path="/none", content=True, known_revision=99)]
-SESSION, KEEPALIVE, EXECUTE, CLOSE, WAIT, LAGS, DRAINED, STICK, UNSTICK, FULL, RESTART = range(11)
+SESSION, KEEPALIVE, EXECUTE, CLOSE, WAIT, LAGS, DRAINED, STICK, UNSTICK, FULL, RESTART, STALE = range(12)
 
 
 def client_stream():
@@ -108,6 +108,9 @@ def client_stream():
         save("client_stream", name, rows(*parts))
 
     seed("open_write", (SESSION, 0, opened(1, 1, *PUTS)), (SESSION, 0, session(9, *READS)))
+    stale = m.StaleRequest(echo=True, reads=[m.StaleRead(seq=i, read=read) for i, read in enumerate(READS)])
+    seed("stale", (SESSION, 0, opened(1, 1, PUTS[0])), (STALE, 1, stale), (LAGS, 1), (STALE, 1, stale),
+         (DRAINED, 1))
     seed("read", *[(SESSION, 0, opened(1, 1, PUTS[0]))],
          *[(SESSION, 0, session(20 + i, read)) for i, read in enumerate(READS)])
     seed("acl", (SESSION, 0, opened(1)), (SESSION, 0, session(

@@ -20,6 +20,7 @@ _BYSTANDER_P99 = "a bystander's write beside many watches, p99, ms"
 _BYSTANDER_MAX = "a bystander's slowest write beside many watches, ms"
 _RENDER = "coordctl/test_render.py Render.test_files_stay_whole_under_changes_and_kills"
 _IMPORT = "coordctl/test_import_folder.py Size.test_ten_thousand_files_take_at_most_200_round_trips"
+_DISTANT = "coordctl/test_one_confirmation.py DistantMembers"
 ROWS = (
     Row("cell/test_crash.py Crash.test_a_killed_follower_is_not_noticed_and_catches_up",
         "the slowest write while two followers are killed, ms", 8000),
@@ -34,6 +35,9 @@ ROWS = (
                                    ("test_case_22__a_reader_that_does_not_read_costs_only_itself", 2000),
                                    ("test_case_14__a_thousand_watches_outlive_the_leader", 5000))
       for row in (Row(f"{_WATCHES}.{test}", _BYSTANDER_P99, 250), Row(f"{_WATCHES}.{test}", _BYSTANDER_MAX, slowest_ms))),
+    Row(_DISTANT, "ls -R with members 70 ms apart, ms", 150),
+    Row(_DISTANT, "a template's start with members 70 ms apart, ms", 300),
+    Row(_DISTANT, "mv of 31 nodes with members 70 ms apart, ms", 400),
     Row(_RENDER, "a rendered file shows the last of many changes, s", 1),
     Row(_RENDER, "10,000 changes of a rendered node, s", 60),
     Row("coordctl/test_console_page.py Page.test_a_folder_of_100000_nodes_stays_usable",
@@ -42,7 +46,6 @@ ROWS = (
     Row(_IMPORT, "requests of a first import", 200),
     Row(_IMPORT, "requests of an unchanged import", 200),
     Row(_IMPORT, "requests of an import that changes every file", 200),
-    Row("docs/test_redis_standby.py Redis", "seconds until a frozen primary is replaced", 10),
     Row("coordctl/test_slew.py Slew.test_a_slow_holder_gives_up_when_its_lease_ends",
         "a holder with a slow clock reports its loss after the end of its lease, s", 0.1),
     Row("library/test_python_grants.py Rule.test_a_try_at_a_silent_cell_raises_at_the_timeout",

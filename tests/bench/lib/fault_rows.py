@@ -30,6 +30,7 @@ class Row:
     begin: Callable[[Cast], Sequence[int]]  # returns the members at fault
     checks: set[str]  # of `doctor` that would name the cause
     is_named: bool = False  # `doctor` must name it
+    trip_ms: int = 0  # if set: all servers are so far apart from the start, and Coord alone has holders with short leases
 
     @property
     def label(self) -> str:
@@ -78,6 +79,17 @@ def _regions(cast: Cast) -> Sequence[int]:
     return []
 
 
+def _silence_leader(cast: Cast) -> Sequence[int]:
+    cast.network.set_links([cast.leader], [*SERVERS, CLIENTS, OPERATOR], lost=1)
+    return [cast.leader]
+
+
+def _short_leases(trip_ms: int) -> list[Row]:
+    where = f"servers {trip_ms} ms apart"
+    return [Row("none, with short leases", where, lambda _: [], set(), trip_ms=trip_ms),
+            Row("a dead leader, with short leases", where, _silence_leader, set(), trip_ms=trip_ms)]
+
+
 HEALTHY = [Row("none", "one site", lambda _: [], set()), Row("none", "three regions 70 ms apart", _regions, set())]
 ROWS = [
     *HEALTHY,
@@ -95,4 +107,5 @@ ROWS = [
     _cut("each server from two others", lambda _: [([n], [n % len(SERVERS) + 1]) for n in SERVERS]),
     # A client that tries the servers in turn meets the only useful one first, and then three useless ones.
     _cut("between two sites of 2, 2 and 1", lambda c: [([c.leader, c.followers[1]], [*c.followers[2:], CLIENTS])]),
+    *_short_leases(70), *_short_leases(400), *_short_leases(900),
 ]

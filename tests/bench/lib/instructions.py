@@ -66,10 +66,10 @@ def _counted(folder):
     return found
 
 
-def count(program, folder):
+def count(program, folder, sizes=(SMALL, LARGE)):
     """By size and kind, the instructions for each command. The profiles stay in the folder,
     for callgrind_annotate."""
-    under_way = {size: _begin(program, size, f"{folder}/{size}") for size in (SMALL, LARGE)}
+    under_way = {size: _begin(program, size, f"{folder}/{size}") for size in sizes}
     try:
         said = {size: process.communicate(timeout=COUNT_S) for size, process in under_way.items()}
     except subprocess.TimeoutExpired as e:

@@ -74,7 +74,7 @@ def lines(found: dict[tuple[str, str], Outcome], names: list[str]) -> list[str]:
              "|---|---|--:|--:|--:|--:|--:|---|"]
     for row in ROWS:
         if (row.label, OURS) in found:
-            each = [found[row.label, name] for name in names]
+            each = [found[row.label, name] for name in names if (row.label, name) in found]
             figures = [(_time(o.pause_s), _time(o.p50_s), _time(o.p99_s), str(o.elections), str(o.lost)) for o in each]
             cells = [row.fault, row.where, *map(" / ".join, zip(*figures)), found[row.label, OURS].doctor]
             table.append(f"| {' | '.join(cells)} |")

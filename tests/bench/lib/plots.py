@@ -1,7 +1,7 @@
 """What is drawn, as scripts for gnuplot, from the lines of a run."""
 
 from results import Results
-from rows import COMPARISON, READS
+from rows import COMPARISON
 
 # As the eye tells them apart on a bright and on a dark ground.
 COLOURS = {"coord": "#0072b2", "etcd": "#d55e00", "zookeeper": "#009e73"}
@@ -40,7 +40,7 @@ def all_plots(results: Results) -> dict[str, str]:
     """The scripts by the names of the files that they draw; those without data are left out."""
     drawn = {}
     for workload, title in SPREADS.items():
-        row = next(row for row in (*COMPARISON.rows, *READS.rows) if row.workload == workload)
+        row = next(row for row in COMPARISON.rows if row.workload == workload)
         lines = {name: spread(results.lines_of(entry)) for name in COLOURS
                  if (entry := results.best(row, name))}
         if lines:

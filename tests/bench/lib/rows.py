@@ -10,6 +10,7 @@ from workloads import (BYZANTINE, CELLS, COLD_START, ETCD, ETCD_TLS, FAILOVER, I
 P50, RATE, CPU = "p50_us", "ops_per_s", "server_cpu_pct"
 RSS, PER_SESSION, CACHED = "server_rss_kib", "servers_bytes_per_session", "thousand_p50_us"
 P99, DISK, BUSIEST = "p99_us", "disk_bytes_per_op", "busiest_thread_us"
+RATE_TURNS_MIN = 8  # the manual has no ratio of rates from fewer turns
 
 
 class Entry(NamedTuple):
@@ -59,9 +60,9 @@ def _main(label: str, workload: str, field: str, target: float, budget_s: float,
     return Row(label, workload, field, target, budget_s, turns, main=True)
 
 
-def _reads(row: Row) -> list[Row]:
+def _reads(row: Row, stale_target: float = 0) -> list[Row]:
     """Current reads are compared with current ones, and stale reads with stale ones."""
-    return [row, Row("... stale reads", row.workload, row.field, beside="", stale=True)]
+    return [row, Row("... stale reads", row.workload, row.field, stale_target, turns=8, beside="", stale=True)]
 
 
 def _all(rows: list[Row], **changes: Any) -> list[Row]:
@@ -99,9 +100,29 @@ COMPARISON = Table("comparison", [
     _main(*_WRITERS, 2.2, 35),
     _main("writes, 1,000 clients with 1 each", "write-throughput-1000x1", RATE, 1.7, 60),
     _main(*_LOCK, 0.5, 20),
-    Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, 1.8, 15),
+    Row("... if Coord's release does not wait", "lock-cycle", P50, 0, 4, 8, beside="", variant="lock-cycle-unwaited"),
+    Row("one lock, 50 contenders, hand-overs", "lock-contended", RATE, 1.8, 15, 8),
     _main(*_WATCHES, 0.95, 35),
     Row("election, 10 candidates, leader resigns, p50", "election", P50, 0.85),
+    Row("a transient lock for each order, 100 clients, against Redlock", "lock-orders", RATE, 1.5, 20, 8,
+        against=(REDIS,)),
+    Row("... against ZooKeeper's recipe", "lock-orders", RATE, 6, 10, 8, against=(ZOOKEEPER,), beside=""),
+    Row("a new value reaches 1,000 watchers on 1,000 connections, p50", "watch-value", P50, 0.45, 28),
+    Row("`coordctl get`, 10 ms each way, against etcdctl", "command-get", P50, 1, 6, 3, against=(ETCD,)),
+    Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
+    *_reads(Row(*_READ, 0.7, turns=8), 0.5),
+    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0, 25)),
+    *_reads(Row(*_READS, 12, 14, 8), 8),
+    *_reads(_main(*_READERS, 2, 35), 1.5),
+    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 2, 60), 1),
+    Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
+    Row("one writer beside 100 readers, p50", "write-beside-readers", P50, 0.9, 18, 8),
+    # etcd has no such row, because Go moves its work between threads.
+    *_all([Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
+           Row("... for a read", "read-throughput-100x1", BUSIEST)], against=(ZOOKEEPER,), beside="", budget_s=0),
+])
+
+FAILURES = Table("failures", [
     Row("lock holder killed, until the next holds it, shortest lease", "holder-killed", P50, 1, 22),
     Row("... with a witness", "holder-killed", P50, 0.03, 0, variant="holder-witnessed"),
     _main(*_KILL, 0.07, 170, 12),
@@ -117,26 +138,6 @@ COMPARISON = Table("comparison", [
     Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
 ])
 
-READS = Table("reads", [
-    *_reads(Row(*_READ, 0.7, turns=8)),
-    *_reads(_main("read after a pause, p50", "read-after-pause", P50, 0, 25)),
-    *_reads(Row(*_READS, 12, 14)),
-    *_reads(_main(*_READERS, 2, 35)),
-    *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 0, 60)),
-    Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
-    Row("one writer beside 100 readers, p50", "write-beside-readers", P50, 0, 18, 6),
-])
-
-USES = Table("uses", [
-    Row("a transient lock for each order, 100 clients, against Redlock", "lock-orders", RATE, 1.5, 20, 6,
-        against=(REDIS,)),
-    Row("... against ZooKeeper's recipe", "lock-orders", RATE, 6, 10, against=(ZOOKEEPER,), beside=""),
-    Row("a new value reaches 1,000 watchers on 1,000 connections, p50", "watch-value", P50, 0.45, 28),
-    Row("`coordctl get`, 10 ms each way, against etcdctl", "command-get", P50, 1, 6, 3, against=(ETCD,)),
-    Row("`coordctl lock P -- true`, the same", "command-lock", P50, 1, 7, 3, against=(ETCD,)),
-    *_steady(3000, 1, 600, 3),
-])
-
 # These vary a row of the two tables above. The manual leaves them to the benchmarks' README.
 VARIANTS = Table("variants", [
     Row("election, leader closes its session, p50", "election-close", P50, 0.9),
@@ -144,24 +145,19 @@ VARIANTS = Table("variants", [
     *_silent("a watcher has its event", "watcher_p50_us", 700000),
     Row("10 writes a second over 200,000 nodes, for a minute: bytes that reach the disk per write, on all servers",
         "write-steady-10", DISK, 0, 250, 1, beside=""),
+    *_steady(3000, 1, 600, 3),
     *_steady(10000, 0, 188),
 ])
-
-# etcd has no such row, because Go moves its work between threads.
-THREADS = Table("threads", _all([
-    Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
-    Row("... for a read", "read-throughput-100x1", BUSIEST),
-], against=(ZOOKEEPER,), beside="", budget_s=0))
 
 TLS = Table("tls", _all([Row(*_WRITE, 0.6, turns=8), Row(*_READ, turns=8), Row(*_WRITES, 0, 14, 8),
                          Row(f"{_SESSION}, of 300", "sessions-300conns", PER_SESSION, 0.3, 30, 1)],
                         ours=OURS_TLS, against=(ETCD_TLS,), beside=OURS))
 
 RELAYS = Table("zookeeper", _all([
-    *_all([Row(*_READ, 0.8), Row(*_WRITE, 0.9), Row(*_READS, 3),
-           Row(*_WRITES, 3), Row(*_READERS, 1), Row(*_WRITERS, 1), Row(*_LOCK, 1),
+    *_all([Row(*_READ, 0.8), Row(*_WRITE, 0.9), Row(*_READS, 3, turns=8), Row(*_WRITES, 3, turns=8),
+           Row(*_READERS, 1, turns=8), Row(*_WRITERS, 1, turns=8), Row(*_LOCK, 1),
            Row(*_WATCHES, 1), Row(*_KILL, 1, 24)], beside=OURS),
-    Row("read and write in turn, 100 in flight on one connection", "mixed-throughput", RATE, 1, beside=""),
+    Row("read and write in turn, 100 in flight on one connection", "mixed-throughput", RATE, 1, turns=8, beside=""),
 ], ours=RELAYED, against=(ZOOKEEPER,)))
 
 BYZANTINE_CELLS = Table("byzantine", _all(

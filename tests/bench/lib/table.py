@@ -6,7 +6,7 @@ import statistics
 
 from intervals import Interval
 from results import Results
-from rows import CACHED, CPU, DISK, PER_SESSION, RATE, RSS, Row, Table
+from rows import CACHED, CPU, DISK, PER_SESSION, RATE, RATE_TURNS_MIN, RSS, Row, Table
 from workloads import (BYZANTINE, ETCD, ETCD_TLS, OURS, OURS_TLS, REDIS, RELAYED, RELEASE, STOCK, TUNED, ZOOKEEPER,
                        ZOOKEEPER_TUNED)
 
@@ -77,6 +77,8 @@ def _markdown(rows: list[dict[str, str]]) -> list[str]:
 def _cells(results: Results, row: Row, judged: bool) -> dict[str, str]:
     digits = DIGITS if judged else PAGE_DIGITS
     ratio, beside = results.ratio(row, *row.against), results.ratio(row, row.beside)
+    if not judged and row.field == RATE and len(results.rounds(row)) < RATE_TURNS_MIN:
+        ratio = beside = None
     cells = {"": row.label, **{TITLES[name]: _figure(results, row, name, digits) for name in (row.ours, *row.against)},
              "ratio": ratio_text(ratio, digits)}
     if judged:

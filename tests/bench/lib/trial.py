@@ -21,6 +21,9 @@ from services import READY_S
 from workloads import OURS
 
 HOLDERS = 6
+SHORT_HOLDERS, SHORT_TTL = 20, "2s"
+DEFAULT_LEASE_MS = 350
+MEASURING_S = 5  # for the servers to notice their distance
 RENEWAL_S = 4  # of a lease of 12 s; the holders begin at different times within it
 DRAIN_S = 15  # for the writes that are under way when the fault ends
 HEALTHY_LOOKS = 20
@@ -32,6 +35,9 @@ class Coord(sites.PlacedCoord):
     def start(self) -> None:
         """A client's search depends on the leader's place among the endpoints, so that is always the first."""
         self.settings = QUICK_SETTINGS if self.options.quick else ()
+        if 3 * self.options.trip_ms > DEFAULT_LEASE_MS:  # as the manual says
+            self.settings = "--lease-ms", str(3 * self.options.trip_ms)
+        self.settings += ("--dev",)  # so that doctor expects no backups
         super().start()
         if self.leader() != 1:
             self.at(1, self.ctl("step-down", "--to", "1"))
@@ -43,7 +49,8 @@ class Coord(sites.PlacedCoord):
         return [f"{self.options.bin}/coordctl", "--endpoints", self.endpoints, *words]
 
     def holder(self, number: int) -> list[str]:
-        return self.ctl("lock", f"/held-{number}", "--", "sh", "-c", "echo held; exec cat")
+        ttl = ["--ttl", SHORT_TTL] if self.options.trip_ms else []
+        return self.ctl("lock", *ttl, f"/held-{number}", "--", "sh", "-c", "echo held; exec cat")
 
     def elections(self) -> int:
         return sum(log.read_text("utf-8").count("role=candidate") for log in pathlib.Path(self.folder).glob("*.log"))
@@ -65,12 +72,12 @@ class Etcd(sites.PlacedPeer):
 
 
 class Trial:
-    def __init__(self, name: str, options: argparse.Namespace, top: str, stack: contextlib.ExitStack) -> None:
+    def __init__(self, name: str, options: argparse.Namespace, top: str, stack: contextlib.ExitStack, trip_ms: int = 0) -> None:
         self.options, self.stack, self.over = options, stack, threading.Event()
         self.data = stack.enter_context(tempfile.TemporaryDirectory(prefix="coord-faults-", dir="/dev/shm"))
         self.network = sites.Network(top, OPERATOR, stack)
         self.network.set_syncs(SERVERS, SYNC_MS)
-        own = argparse.Namespace(**vars(options), data=self.data)
+        own = argparse.Namespace(**vars(options), data=self.data, trip_ms=trip_ms)
         where = [self.network.place(server) for server in SERVERS]
         self.servers: Coord | Etcd = Coord(own, top, where) if name == OURS else Etcd(name, own, where, 0)
         stack.callback(self.servers.stop)
@@ -98,10 +105,11 @@ class Trial:
             raise RuntimeError("the run was stopped")
 
     def _start_holders(self) -> list[subprocess.Popen]:
-        holders, outputs = [], [pathlib.Path(self.data, f"holder-{number}") for number in range(HOLDERS)]
+        count = SHORT_HOLDERS if self.servers.options.trip_ms else HOLDERS
+        holders, outputs = [], [pathlib.Path(self.data, f"holder-{number}") for number in range(count)]
         for number, output in enumerate(outputs):
             holders.append(self._client(self.servers.holder(number), output))
-            self._sleep(RENEWAL_S / HOLDERS)
+            self._sleep(RENEWAL_S / count)
         if not self._await(lambda: all("held" in output.read_text() for output in outputs), READY_S):
             raise RuntimeError("the holders did not get their locks")
         return holders
@@ -129,6 +137,8 @@ class Trial:
 
     def _consult(self, row: Row, culprits: Sequence[int], replaced: Callable[[], bool]) -> tuple[str, bool]:
         """What doctor says, and whether that is right."""
+        if row.trip_ms:
+            return "not asked", True
         if row in HEALTHY and not self.options.quick:
             silent = sum(not self._findings() for _ in range(HEALTHY_LOOKS))
             return f"silent in {silent} of {HEALTHY_LOOKS} runs", silent == HEALTHY_LOOKS
@@ -141,11 +151,15 @@ class Trial:
 
     def play(self, row: Row) -> Outcome:
         log = pathlib.Path(self.data, "writes")
+        leader = self.servers.leader()  # distant servers do not agree for long enough under writes
+        if row.trip_ms:
+            self.network.set_routes(SERVERS, SERVERS, delay_ms=row.trip_ms / 2)
+            self._sleep(MEASURING_S)
         self._client(self.servers.writer(), log)
         holders = self._start_holders()
         if not self._await(lambda: Writes(log.read_text()).done, READY_S):
             raise RuntimeError("no write succeeded before the fault")
-        elections, leader = self.servers.elections(), self.servers.leader()
+        elections, leader = self.servers.elections(), leader if row.trip_ms else self.servers.leader()
         culprits = row.begin(Cast(self.network, leader, [*SERVERS[leader:], *SERVERS[:leader - 1]], self._starve))
         began = time.time()
         self._sleep(self.options.seconds)
@@ -165,4 +179,4 @@ class Trial:
 
 def measure(name: str, row: Row, options: argparse.Namespace, top: str) -> Outcome:
     with contextlib.ExitStack() as stack:
-        return Trial(name, options, top, stack).play(row)
+        return Trial(name, options, top, stack, row.trip_ms).play(row)

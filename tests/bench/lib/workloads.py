@@ -63,6 +63,7 @@ WORKLOADS = {w.name: w for w in [
     Workload("stale-read-after-pause", "--count 11", LEADER),
     Workload("cached-read", "--count 300"),
     Workload("lock-cycle", "--details --count 80", LEADER),
+    Workload("lock-cycle-unwaited", "--count 80", LEADER),
     Workload("lock-contended", _TIMED),
     Workload("watch-fanout", "--count 15"),
     Workload("lock-orders", "--seconds 0.8"),

@@ -15,7 +15,7 @@ TIMED = {"write-throughput-1000": (10, 1000), "write-throughput-100x1": (100, 10
          "read-throughput-1000": (10, 1000), "read-throughput-100x1": (100, 100),
          "lock-contended": (50, 50), "write-beside-readers": (101, 101)}
 COUNTED = {"write-latency": (1, 1), "read-latency": (1, 1), "lock-cycle": (1, 1),
-           "read-after-pause": (1, 1),
+           "lock-cycle-unwaited": (1, 1), "read-after-pause": (1, 1),
            "election": (10, 10), "election-close": (10, 10)}
 COUNT = 10
 

@@ -22,9 +22,9 @@ class Dev(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.top, ignore_errors=True)
         self.port = cell.free_ports(5)
 
-    def begin(self):
+    def begin(self, *options):
         running = self.enterContext(cell.Running(
-            [cell.COORDD, "dev", "--dir", self.top + "/d", "--port", str(self.port)]))
+            [cell.COORDD, "dev", "--dir", self.top + "/d", "--port", str(self.port), *options]))
         cell.until(lambda: "ready" in running.lines() or running.process.poll() is not None, 20,
                    "it is ready")
         self.assertIn("ready", running.lines(), running.complained())
@@ -122,6 +122,18 @@ class Dev(unittest.TestCase):
         self.assertEqual(after["cell"], before["cell"])
         self.assertGreaterEqual(after["revision"], before["revision"])
         self.assertEqual(self.ctl("get", "/kept").stdout, "value\n")
+
+    def test_a_copy_of_the_folder_of_several_cells_serves_and_needs_no_backups(self):
+        options = "--cells", "a,b", "--members", "1"
+        running = self.begin(*options)
+        self.assertEqual(self.ctl("put", "/ls/b/kept", "value").returncode, 0)
+        running.signal(signal.SIGTERM)
+        running.wait()
+        shutil.move(self.top + "/d", self.top + "/original")
+        shutil.copytree(self.top + "/original", self.top + "/d")
+        self.begin(*options)
+        self.assertEqual(self.ctl("get", "/ls/b/kept").stdout, "value\n")
+        self.assertNotIn("backup", [each["check"] for each in json.loads(self.ctl("doctor", "--json").stdout)["findings"]])
 
     def test_two_cells_are_two(self):
         self.begin()

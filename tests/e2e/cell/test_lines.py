@@ -4,11 +4,27 @@
 import contextlib
 import os
 import pathlib
+import sys
 import unittest
 
-from support import cell, lines, unshared
+from support import cell, lines, package, unshared
 
 WAITING = "coord_send_waiting_bytes"
+IMPATIENT_READER = """
+import concurrent.futures, contextlib, coord, time
+def read(end):
+    while time.monotonic() < end:
+        with contextlib.suppress(coord.Timeout, coord.Unavailable):
+            c.get("/config", freshness="stale")
+with coord.Cell(timeout=1) as c, concurrent.futures.ThreadPoolExecutor(4) as pool:
+    grant = None
+    while grant is None:
+        with contextlib.suppress(coord.Timeout, coord.Unavailable):
+            grant = c.lock("/job").grant()
+    list(pool.map(read, [time.monotonic() + 13] * 4))
+    grant.check()
+    print("kept")
+"""
 
 
 class Lines(unittest.TestCase):
@@ -90,6 +106,13 @@ class Lines(unittest.TestCase):
         cell.until(lambda: own.metric(leader, WAITING) > 0, 10, "messages wait for their turn")
         cell.until(lambda: holders.counts()[0] == holders.count, 30, "all have the value")
         self.assertEqual(holders.counts()[1], 0)
+
+    def test_stale_reads_that_time_out_on_a_thin_line_cost_no_lock(self):
+        own = self.start(1)
+        own.ok("put", "/config", input="x" * 200000)
+        lines.shape("eth0", 1, own.places[0]["server"])
+        done = cell.run([sys.executable, "-c", IMPATIENT_READER], 60, env=package.environment(own))
+        self.assertEqual((done.returncode, done.stdout), (0, "kept\n"), done.stderr)
 
     def test_a_large_value_is_written_and_read_on_a_thin_line(self):
         own, value = self.start(1), "x" * lines.VALUE_BYTES

@@ -97,6 +97,7 @@ class Security(hosts.Hosts):
         self.sh("coordctl --tls-dir prod/admin acl get / admin", "admin: admin...")
         self.follow("Several teams")
         self.sh("coordctl --tls-dir prod/admin acl get /search auditor", "auditor: read...")
+        self.sh("coordctl --tls-dir prod/admin acl get /search payments", "payments: none...")
         self.follow("Renewing and revoking")
 
 

@@ -35,7 +35,7 @@ class Readme(FirstCell):
         (self.folder / "main.c").write_text(self._real(self.documented("Use it", "c"), ""))
         program = build_program(self.folder / "main.c", self.folder / "main", "-Wno-unused-parameter")
         running = self.enterContext(cell.Running([program]))
-        self.assertEqual(running.line(), "the colour is blue")
+        self.assertEqual(running.line(), "the colour is pink")
         self._script("coordctl put /app/colour green")
         self.assertEqual(running.line(1), "the colour is green")
         self._script("coordctl rm /app/colour")

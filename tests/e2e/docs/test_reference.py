@@ -44,21 +44,49 @@ class ManPages(unittest.TestCase):
             self.assertRegex(page.partition(".SH DESCRIPTION")[0], rf"\b{name}\(")
             self.assertRegex(overview, rf"\b{name}\b")
 
+    def other_spellings(self):
+        """Maps each to its preferred call, as the end of `man libcoord` does."""
+        last = re.search(r"other spellings ((?:coord_\w+[,:] |prefer coord_\w+ )+)SEE ALSO", self.shown("libcoord"))
+        assert last, "libcoord(3) does not end with the other spellings"
+        return {name: best for names, best in re.findall(r"(.+?): prefer (\w+) ", last[1]) for name in names.split(", ")}
+
+    @cell.not_replayed
+    def test_every_call_is_in_the_table_of_jobs_or_names_the_call_to_prefer(self):
+        page = (ROOT / "docs/reference/library.md").read_text()
+        rows = re.findall(r"(?m)^\| .*`.*", page.split("\n## ")[1])
+        self.assertEqual([row for row in rows if not re.fullmatch(r" `coord_\w+` ", row.split("|")[2])], [], "one call for a job")
+        listed, others = re.findall(r"`(coord_\w+)`", "".join(rows)), self.other_spellings()
+        self.assertEqual(sorted([*listed, *(name for name in others if not name.endswith("_async"))]),
+                         sorted(name for name in self.functions if not name.endswith("_async")))
+        for name, best in others.items():
+            self.assertIn(best.removesuffix("_async"), listed)
+            self.assertIn(f"Prefer {best}", self.shown(name))
+            if name + "_async" in self.functions:
+                self.assertEqual(others.get(name + "_async"), best + "_async")
+
+    @cell.not_replayed
+    def test_the_examples_and_the_tools_use_the_preferred_calls(self):
+        call = re.compile(rf"\b({'|'.join(self.other_spellings())})\(")
+        files = [*ROOT.glob("tools/**/*.[ch]"), *ROOT.glob("docs/examples/*.[ch]"), *ROOT.glob("docs/**/*.md"), ROOT / "README.md"]
+        self.assertGreater(len(files), 400)
+        self.assertEqual([f"{path}: {name}" for path in files for name in call.findall(path.read_text())], [])
+
     def test_a_page_has_arguments_errors_and_types(self):
-        self.assertRegex(self.shown("coord_trylock"),
-                         r"coord_error coord_trylock\(coord_node \*node, .*DESCRIPTION Acquires .*"
+        self.assertRegex(self.shown("coord_lock_acquire_with"),
+                         r"coord_error coord_lock_acquire_with\(coord_node \*node, .*DESCRIPTION Acquires .*"
                          r"ret_lock free with coord_unlock.*RETURN VALUE .*COORD_ERR_LOCK_HELD a try")
         self.assertRegex(self.shown("coord_session_open"), r"uint32_t ttl_ms; .*COORD_SESSION_OPTIONS_INIT")
         self.assertRegex(self.shown("libcoord"), r"Threads\. .*ERRORS .*COORD_ERR_MAYBE_APPLIED = 11")
 
     def test_the_examples_are_shown_and_run(self):
-        self.assertRegex(self.shown("coord_campaign"), r"EXAMPLE .*coord_campaign\(session, ")
+        self.assertRegex(self.shown("coord_campaign_with"), r"EXAMPLE .*coord_campaign_with\(session, ")
         self.assertGreaterEqual(sum(".SH EXAMPLE" in page.read_text() for page in self.man.glob("man3/*")), 20)
         with cell.Cell(1) as own:
             program = build_program(str(ROOT / "tools/man/examples.c"), own.top + "/examples")
             done = cell.run([program], env=own.environment())
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, "^working with the token [1-9][0-9]*\nthe permit is held\nthe leader is a:80\nblue\ncolour\n")
+        self.assertRegex(done.stdout, r"\nchanged by \S+\nit did not exist\n")
 
     def test_groff_has_no_warning(self):
         done = cell.run(["groff", "-man", "-ww", "-Tutf8", "-rLL=200n", "-z",

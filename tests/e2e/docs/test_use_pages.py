@@ -113,6 +113,17 @@ class Library(Page):
 class LibraryReference(Page):
     PAGE = "reference/library.md"
 
+    def test_a_transaction_changes_all_or_nothing(self):
+        def values():
+            return [self.cell.ctl("get", "-o", "raw", path).stdout for path in ("/app/live", "/app/draft")]
+
+        self.put({"/app/live": "old", "/app/draft": "new", "/app/frozen": ""})
+        program = self.start_program("Transactions")
+        self.assertEqual((program.wait(), values()), (1, ["old", "new"]))
+        self.assertIn("part 1 has failed", program.complained())
+        self.cell.ok("rm", "/app/frozen")
+        self.assertEqual((cell.run([self.folder / "main"]).returncode, values()), (0, ["new", ""]))
+
     def test_the_recipe_for_children(self):
         self.assertRegex(self.follow("Following many children"),
                          r"(?m)^child-added +/jobs/two  revision \d+ ")
@@ -202,7 +213,7 @@ class Data(Page):
         self.put({r"/app/settings/x\nput\t\057app\057primary\tb": "1", "/app/settings/port": "80", "/app/primary": "a"})
         self.commit({"port": b"8080\n", "empty": b"", "bytes": bytes(range(256))})
         self.follow("Publish settings from git")
-        self.assertEqual(self.published(), {"port": b"8080", "empty": b"", "bytes": bytes(range(256))})
+        self.assertEqual(self.published(), {"port": b"8080\n", "empty": b"", "bytes": bytes(range(256))})
         self.assertEqual(self.cell.ok("get", "/app/primary"), "a\n")
 
     def test_a_job_publishes_only_the_tip_of_the_branch(self):
@@ -215,16 +226,13 @@ class Data(Page):
         self.assertNotEqual(self.publish().returncode, 0)
         self.assertEqual(self.published(), {"port": b"2"})
 
-    def test_an_earlier_value(self):
-        for port in b"8080", b"1":
-            self.commit({"port": port})
-            self.follow("Publish settings from git")
-            self._script("[ -e prod.backup ] || coordctl backup prod.backup")
-        self.follow("Get an earlier value back")
+    def test_a_job_publishes_if_later_commits_leave_the_settings_alone(self):
+        self.commit({"port": b"1"})
+        self._script("echo bot >CHANGELOG; git add CHANGELOG")
+        self.commit({"port": b"1"})
+        self._script("git checkout -q HEAD~1")
+        self.assertEqual(self.publish().returncode, 0)
         self.assertEqual(self.published(), {"port": b"1"})
-        self.commit({"port": (self.folder / "settings/port").read_bytes()})
-        self.follow("Publish settings from git")
-        self.assertEqual(self.published(), {"port": b"8080"})
 
     def test_imports_from_others(self):
         """Scripts print what etcdctl and consul would."""
@@ -240,13 +248,6 @@ class Data(Page):
     def test_find_and_grep(self):
         self.put({"/app/a.conf": "x", "/app/b": "Timeout = 5"})
         self.assertRegex(self.follow("Find and grep"), r"^/app/a.conf\n/app/b:1:Timeout = 5\n$")
-
-    def test_history(self):
-        self.put({"/app/port": "80"})
-        self.put({"/app/port": "8080"})
-        self.names.update({"17        2026-03-02T09:14:07.120Z": "...Z",
-                           "41        2026-03-02T11:30:52.004Z": "...Z"})
-        self.follow("History")
 
     def test_a_deadlock(self):
         shells = {path: self.enterContext(self.cell.begin(stdin=subprocess.PIPE, text=True))

@@ -196,6 +196,7 @@ class Python(Page):
                    {'hour="9,17"': 'second="*/3"', "hours=1": "minutes=1", "(report, trigger)": '(report, "cron", second="*")'})
         self.runs_once_per_tick(sys.executable, "main.py", PYTHONPATH=self.path)
 
+    @cell.full_only
     def test_celery_beat(self):
         self.write("jobs.py", self.documented("Celery beat", "python"),
                    {"crontab(hour=3, minute=0)": "crontab(hour=3, minute=0) and 1", "24 * 3600": "3"})
@@ -225,6 +226,7 @@ class JavaScript(Page):
         self.runs_once_per_tick("node", "main.js", **self.gateway())
 
 
+@cell.full_only
 class Go(Page):
     def test_gocron(self):
         go = registries.current_go()  # gocron needs a later one than Debian 12 has
@@ -237,6 +239,7 @@ class Go(Page):
         self.runs_once_per_tick("./main", **self.gateway())
 
 
+@cell.full_only
 class Java(Page):
     def compile(self):
         """Returns the command that runs a class."""

@@ -202,9 +202,7 @@ class Current(Trial, unittest.TestCase):
     pass
 
 
-class WithoutFolderWatches(Trial, unittest.TestCase):
-    """The servers of 0.11.0 ignore Watch.folder, so the followers read after each change."""
-
+class LastRelease(Trial, unittest.TestCase):
     program = release.LAST.coordd
 
     @classmethod

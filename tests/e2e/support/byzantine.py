@@ -87,6 +87,7 @@ class Restored(Byzantine):
         for server in self.servers:
             os.mkdir(server.directory, 0o700)
             self.certs.install(server.id, server.directory)
+            self.admit("everybody\n", server.id)
             done = restore(self, server, file, epochs.get(server.id, epoch), *options)
             assert done.returncode == 0, done.stderr
             self.fingerprints.append(done.stdout.split()[-1])

@@ -69,7 +69,7 @@ CELL_ID = "00112233445566778899aabbccddeeff"
 READY_S = 20
 REMOVED = 20  # exit status of a removed member
 NO_LEADER = 69, 70  # of `coordctl status`: no server answers; none leads
-LEVEL = 7  # the latest feature level
+LEVEL = 8  # the latest feature level
 # Where a test is not about who leads, a busy machine shall not change it.
 STEADY = ("--lease-ms", "5000")
 WRITER_S = 300  # it is ended long before

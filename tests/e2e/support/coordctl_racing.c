@@ -1,6 +1,6 @@
 /* coordctl, which runs the shell command $BEFORE_GET before it reads a node, and $BEFORE_LIST
- * before it lists $LISTED_PATH. With $WATCH_TIMES_OUT, the answer to a watch is lost after its
- * events. */
+ * before it lists $LISTED_PATH, and $BEFORE_CHANGES before it lists changes. With $WATCH_TIMES_OUT,
+ * the answer to a watch is lost after its events. */
 #include <coord/coord.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +31,19 @@ coord_error __wrap_coord_list_with_async(coord_session *session, const char *pat
         abort();
     return __real_coord_list_with_async(session, path, after, limit, options, deadline_ms, done,
                                         context);
+}
+
+__typeof__(coord_changes_with) __wrap_coord_changes_with, __real_coord_changes_with;
+
+coord_error __wrap_coord_changes_with(coord_session *session, const char *path, bool subtree,
+                                      const coord_changes_options *options,
+                                      const coord_change_page *after, int64_t deadline_ms,
+                                      coord_change_page **ret_page)
+{
+    const char *command = getenv("BEFORE_CHANGES");
+    if (command != NULL && system(command) != 0)
+        abort();
+    return __real_coord_changes_with(session, path, subtree, options, after, deadline_ms, ret_page);
 }
 
 coord_error __wrap_call_watch(const void *c, const void *watch, void (*take)(void), void *context);

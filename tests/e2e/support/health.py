@@ -11,6 +11,9 @@ from support import cell
 
 QUICK = ("--check-interval", "100ms")
 LONG_LEASE = ("--ttl", "60s")  # no deadline of a test outlasts it, so a lease explains no removal
+# A check that hangs. Its children are in its own process group, in another one, and orphaned in another Unix session.
+HANGS = """echo stuck; sleep 1000 & echo $! >>hung; timeout 1000 sleep 1000 & echo $! >>hung
+setsid --fork sh -c 'echo $$ >>hung; exec sleep 1000'; echo $$ >>hung; wait"""
 
 
 def value_at(own: cell.Cell, path: str) -> str | None:

@@ -141,16 +141,21 @@ class Outcome:
     times_the_bytes: float
     lapses: int
     elections: int
+    leader_bytes: int
 
 
 def change(own: PlacedCell, holders: Holders, seconds: float, meanwhile: Callable[[], None] = lambda: None) -> Outcome:
     """Writes the large value, and waits at most `seconds` until all have it."""
     holders.counts()
-    terms, before, began = own.terms(), sent_bytes(own.places), time.monotonic()
+    leader = [own.places[own.leader().id - 1]]
+    terms, leader_before, before, began = own.terms(), sent_bytes(leader), sent_bytes(own.places), time.monotonic()
     own.ctl("put", "/config", input="x" * VALUE_BYTES)
     meanwhile()
     while holders.counts()[0] < holders.count and time.monotonic() - began < seconds:
         time.sleep(0.02)
     took, values, carried = time.monotonic() - began, holders.counts()[0], sent_bytes(own.places) - before
+    leader_bytes = sent_bytes(leader) - leader_before
     time.sleep(LAPSE_S if took > 3 else 0)
-    return Outcome(values, took, carried / holders.count / VALUE_BYTES, holders.counts()[1], own.terms() - terms)
+    return Outcome(
+        values, took, carried / holders.count / VALUE_BYTES, holders.counts()[1], own.terms() - terms, leader_bytes
+    )

@@ -124,7 +124,7 @@ class Native(unittest.TestCase):
         self.assertEqual([name for name in self.client.children("/") if name.startswith("large")], ["larger"])
         self.assertEqual(self.client.get("/")[1].pzxid - before, 10 + 1)  # 128 in a transaction, and the top
 
-    def test_rm_of_a_trees_parent_goes_on_until_a_locked_node(self):
+    def test_rm_of_a_trees_parent_deletes_nothing_beside_a_locked_node(self):
         relays.init(own, "/both/a")
         own.ok("put", "/both/a/node", "1")
         own.ok("put", "/both/0", "1")
@@ -133,7 +133,10 @@ class Native(unittest.TestCase):
             done = own.ctl("rm", "-r", "/both")
             self.assertEqual(done.returncode, 1)
             self.assertIn("/both/0", done.stderr)
-            self.assertEqual(own.ok("ls", "/both").split(), ["0"])
+            self.assertEqual(own.ok("ls", "/both").split(), ["0", "a"])
+            holder.process.terminate()
+            holder.wait()
+        own.ok("rm", "-r", "/both")
 
     def test_top_shows_the_sessions_and_paths_of_zookeepers_clients(self):
         self.client.create("/hot")

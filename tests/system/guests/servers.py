@@ -41,16 +41,23 @@ class Servers:
         lines = self.guest.attempt("cat /tmp/?.exit 2>/dev/null")[1].splitlines()
         return {int(i): int(status) for i, status in map(str.split, lines)}
 
+    def launch(self, i: int, environment: str = "") -> None:
+        self.guest.run(
+            f"""set +e; cd /tmp; rm -f {i}.*
+            ({environment} coordd serve --dir /mnt/{i} {OPTIONS} &
+             echo $! >{i}.pid; wait $!; echo {i} $? >{i}.exit) >{i}.log 2>&1 &
+            true"""
+        )
+
     def start(self, environment: str = "") -> None:
         for i in self.ids:
-            self.guest.run(
-                f"""set +e; cd /tmp; rm -f {i}.*
-                ({environment} coordd serve --dir /mnt/{i} {OPTIONS} &
-                 echo $! >{i}.pid; wait $!; echo {i} $? >{i}.exit) >{i}.log 2>&1 &
-                until grep -qs 'info started' {i}.log || [ -s {i}.exit ]; do sleep 0.3; done"""
-            )
+            self.launch(i, environment)
+            has_decided = f"grep -qs -e 'info started' -e 'is a copy' /tmp/{i}.log || [ -s /tmp/{i}.exit ]"
+            self.guest.run(f"until {has_decided}; do sleep 0.3; done")
             if status := self.ended().get(i):
                 raise Refused(f"member {i} exits with {status}:\n" + self.guest.run(f"cat /tmp/{i}.log"))
+            said = self.guest.run(f"cat /tmp/{i}.log")
+            assert "is a copy" not in said, f"member {i} takes its own directory for a copy:\n{said}"
 
     def wait_for_a_failed_disk(self, count: int = 1) -> None:
         self.guest.run(f"until [ $(cat /tmp/?.exit | wc -l) -ge {count} ]; do sleep 0.5; done 2>/dev/null")

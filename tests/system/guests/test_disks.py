@@ -76,6 +76,22 @@ class Disks(unittest.TestCase):
             self.power_off()
         self.power_on()
 
+    def cut_during_a_start_or_a_stop(self, servers, is_start):
+        """Both replace the file `positions`. The power fails at one of their flushes, or else at their end."""
+        if is_start:
+            servers.stop()
+        flushes = itertools.count(self.dice.randrange(8 if is_start else 4), -1)
+        self.drive.stalls = lambda: next(flushes) == 0
+        if is_start:
+            servers.launch(1)
+        else:
+            self.guest.run("kill $(cat /tmp/1.pid)")
+        has_ended = "grep -qs 'info started' /tmp/1.log" if is_start else "[ -s /tmp/1.exit ]"
+        cell.until(lambda: self.drive.has_stalled or self.guest.attempt(has_ended)[0] == 0, WAIT_S, "the server syncs")
+        self.power_off()
+        self.drive.stalls = lambda: False  # the drawn flush may not have come
+        self.power_on()
+
     def cuts(self, file_system):
         for _ in range(DISKS_TO_CUT):
             with self.machine(file_system):
@@ -92,6 +108,17 @@ class Disks(unittest.TestCase):
 
     def test_power_cuts_on_xfs_lose_nothing(self):
         self.cuts("xfs")
+
+    def test_no_power_cut_in_a_start_or_a_stop_makes_the_directory_look_like_a_copy(self):
+        for file_system in FORMAT:
+            with self.subTest(file_system=file_system), self.machine(file_system):
+                servers = Servers(self.guest)
+                servers.start()
+                for number in range(cell.sized(2, 10)):
+                    servers.write(5)
+                    self.cut_during_a_start_or_a_stop(servers, is_start=number % 2 == 0)
+                    servers.start()
+                self.assertEqual(servers.lost(), [])
 
     def test_a_server_without_syncs_loses_writes(self):
         with self.machine("ext4"):

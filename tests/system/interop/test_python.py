@@ -140,7 +140,31 @@ class Python(InteropCase):
         self.assertEqual(execute(answer.message, write=put).status, command.OK)
         self.assertEqual(self.cell.ok("get", "/x"), "1\n")
 
+    def test_a_refusal_has_its_number(self):
+        mine = self.session()
+        orphan = mine.write(create=command.Create(path="/none/a")).answer()
+        self.assertEqual((orphan.status, orphan.reason), (command.NO_NODE, command.Answer.NO_PARENT))
+        missing = mine.write(delete=command.Delete(path="/none")).answer()
+        self.assertEqual((missing.status, missing.reason), (command.NO_NODE, command.Answer.OTHER))
+        for metadata, reason in [(("coord-cell", "07" * 16), command.Answer.OTHER_CELL),
+                                 (("coord-cell-name", "misspelt"), command.Answer.UNKNOWN_CELL),
+                                 (("coord-epoch", str(1 << 43)), command.Answer.OUTDATED)]:
+            with self.subTest(metadata), channel_to(self.cell.leader().address) as channel:
+                call = unary(channel, "/coord.v1.Coord/Execute", command.Answer)
+                with self.assertRaises(grpc.RpcError) as refused:
+                    call(coord.ExecuteRequest(), metadata=[metadata], timeout=CALL_S)
+                self.assertEqual(dict(refused.exception.trailing_metadata())["coord-reason"], str(reason))
+
     # ---- locks ----
+
+    def test_a_holder_that_writes_does_not_lead_whatever_its_handle(self):
+        mine = self.session()
+        mine.create("/written")
+        mine.acquire("/written").ok()
+        stat = mine.write(put=command.Put(path="/written", content=b"1")).ok().stat
+        self.assertEqual(stat.holder, command.NO_CANDIDATE)
+        self.assertEqual(self.cell.ctl("leader", "/written").stdout, "")
+        mine.release("/written")
 
     def test_a_lock_passes_between_python_and_the_shell(self):
         mine = self.session()

@@ -90,7 +90,7 @@ class Plays(unittest.TestCase):
             os.environ["COORD_TLS"] = f"{self.folder}/certs/member-1"
 
     def upgrade(self, values):
-        self.sh(f"helm upgrade coord {CHART} --reuse-values --set {values}")
+        self.sh(f"helm upgrade coord {CHART} --reset-then-reuse-values --set {values}")
 
     def until(self, condition, what):
         cell.until(lambda: self.node.failure or condition(), WAIT_S, what)
@@ -242,7 +242,7 @@ class Plays(unittest.TestCase):
                 return pod.container["command"]
             members = re.search("members = (.*)", (pod.volumes["settings"] / "coordd.conf").read_text())[1]
             must([release.LAST.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
-                  "--cell", cell.CELL_ID, "--members", members])
+                  "--cell", cell.CELL_ID, "--members", members, "--no-wait"])
             must(["chown", "-R", "%d:%d" % pod.user, data])
             return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
         self.add_image(release.LAST)
@@ -283,17 +283,15 @@ class Plays(unittest.TestCase):
         self.follow("Upgrade")
         self.settle(3)
 
-    def test_an_open_cell_of_the_last_chart_needs_tls_off_and_keeps_its_names_and_volumes(self):
+    def test_an_open_cell_of_the_last_chart_keeps_its_names_and_volumes(self):
         self.add_image(release.LAST)
-        self.sh(f"helm install coord {OLD_CHART} --set image.repository={IMAGE},replicas=3,settings.wait=2s --wait")
+        self.sh(f"helm install coord {OLD_CHART} {OPEN} --set image.repository={IMAGE},replicas=3,settings.wait=2s")
+        self.until(lambda: len(self.node.pods) == 3, "three pods run")
+        self.sh("kubectl exec coord-0 -- coordctl found --no-wait --deadline 30s")
         self.hold()
         objects = "kubectl get statefulsets,services,configmaps,pvc,pdb -o jsonpath={..uid}"
         before = self.settle(3), self.sh(objects)
-        running = "kubectl get pods -o jsonpath={..uid}; kubectl get statefulset/coord configmap/coord -o jsonpath={..generation}{..data}"
-        untouched = self.sh(running)
-        self.assertRaisesRegex(AssertionError, "set tls.mode=off", self.follow, "Upgrade")
-        self.assertEqual(self.sh(running), untouched)
-        self.follow("Upgrade", OPEN)
+        self.follow("Upgrade")
         self.assertEqual((self.settle(3), self.sh(objects), self.founding()), (*before, "never"))
 
     def test_all_volumes_are_lost_under_each_founding(self):
@@ -352,6 +350,59 @@ class Upgrades(unittest.TestCase):
 
     def rendered(self, words):
         return next(part for part in yaml.safe_load_all(self.sh(f"helm template shop {words}")) if part["kind"] == "StatefulSet")
+
+    def pods(self):
+        return {pod["metadata"]["uid"] for pod in self.cluster.all("pods").values()}
+
+    def report(self, count, is_ready=True):
+        """Reports the pods' readiness, as a kubelet would, until the controller has nothing left to do."""
+        def is_settled():
+            for name in self.cluster.all("pods"):
+                self.cluster.ask("PATCH", f"/pods/{name}/status", {"status": {"phase": "Running", "conditions": [
+                    {"type": "Ready", "status": str(is_ready), "lastTransitionTime": "2020-01-01T00:00:00Z"}]}})
+            live = json.loads(self.sh("kubectl get statefulset shop -o json"))
+            seen = [live["status"].get(key, 0) for key in ("observedGeneration", "updatedReplicas", "readyReplicas")]
+            return seen == [live["metadata"]["generation"], count, count * is_ready]
+        cell.until(is_settled, WAIT_S, "the pods have settled")
+
+    def follow(self, heading, values=""):
+        for line in Plays.documented(heading):
+            line = re.sub(r" --(wait|timeout \S+)", "", line).replace("tools/container/chart", "new").replace("coord", "shop")
+            self.sh(f"{line} {values}" if line.startswith("helm") else line)
+
+    def test_an_upgrade_replaces_all_pods_at_once_only_if_none_is_ready(self):
+        self.install("new --set tls.secret=expired")
+        self.report(5)
+        before, volumes = self.pods(), self.sh("kubectl get pvc -o jsonpath={..uid}")
+        self.follow("Upgrade")
+        cell.until(lambda: self.pods() - before, WAIT_S, "a pod is replaced")
+        self.assertEqual(len(self.pods() & before), 4)
+        self.report(5)
+        self.report(5, is_ready=False)
+        before = self.pods()
+        self.follow("Upgrade", "--set tls.secret=renewed")
+        cell.until(lambda: len(self.pods() - before) == 5, WAIT_S, "all pods are replaced")
+        self.assertEqual(self.sh("kubectl get pods -o jsonpath={..secretName}").split(), ["renewed"] * 5)
+        self.assertEqual(self.sh("kubectl get pvc -o jsonpath={..uid}"), volumes)
+
+    def test_no_rollback_reaches_a_revision_from_before_a_growth(self):
+        self.install("new --set replicas=3")
+        self.report(3)
+        self.follow("Grow")
+        self.report(5)
+        self.follow("Upgrade")
+        self.report(5)
+        self.assertRaisesRegex(AssertionError, "no 1 version", self.sh, "helm rollback shop 1")
+        self.sh("helm rollback shop")
+        self.report(5)
+
+    def test_null_unsets_a_value_in_the_upgrade_of_the_guide(self):
+        self.install("new --set founding=empty,settings.first_admin=admin,settings.wait=20s")
+        self.sh("helm upgrade shop new --reuse-values")  # this makes the values the defaults of the stored chart
+        for values in "--set founding=null,settings.first_admin=null", "":
+            self.follow("Upgrade", values)
+            settings = self.cluster.all("configmaps")["shop"]["data"]["coordd.conf"]
+            self.assertEqual(re.findall("(?:founding|first_admin|wait) = .*", settings), ["founding = never", "wait = 20s"])
 
     def test_an_upgrade_keeps_the_installed_name(self):
         for old, new, values, name in (("4", "new", "fullnameOverride=x", "shop"), ("5", "new", "fullnameOverride=x", "x"),

@@ -29,6 +29,7 @@ static void begin(void)
 static void end(void)
 {
     (void)unlink(folder.partial);
+    backup_folder_release(&folder);
     CU_ASSERT_EQUAL(rmdir(top), 0);
 }
 

@@ -32,11 +32,22 @@ static void test_utf8__a_character_may_cross_the_end_of_a_word(void)
     }
 }
 
+static void test_utf8__cut_text_loses_only_its_incomplete_character(void)
+{
+    static const char text[] = "a\xf0\x9f\x94\x92";
+
+    for (size_t length = 0; length < strlen(text); length++)
+        CU_ASSERT_EQUAL(utf8_whole_length(text, length), length > 0 ? 1 : 0);
+    CU_ASSERT_EQUAL(utf8_whole_length(text, strlen(text)), strlen(text));
+    CU_ASSERT_EQUAL(utf8_whole_length("\xffwxyz", 5), 5);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_utf8__any_byte_is_judged_alike_at_every_place),
         TEST(test_utf8__a_character_may_cross_the_end_of_a_word),
+        TEST(test_utf8__cut_text_loses_only_its_incomplete_character),
     };
 
     return run_suite("utf8", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -1,4 +1,4 @@
-foreach(module agreement arguments cron data event_run findings output render roster signals standing txn_script units verdict)
+foreach(module agreement arguments cron data event_run findings flight output render roster signals standing txn_script units verdict)
     coord_test(test_${module} LIBS coordctl_parts)
 endforeach()
 coord_test(test_shell LIBS coordctl_parts)

@@ -67,14 +67,14 @@ static void test_event_run__what_asks_us_to_end_asks_it(void)
 
 static void test_event_run__none_starts_while_too_many_strays_run(void)
 {
-    struct event_strays strays = {.count = EVENT_STRAYS_MAX};
+    struct event_strays strays = {.count = RUN_STRAYS_MAX};
     struct event_words event = plain;
     event.strays = &strays;
     pid_t stray = fork();
     if (stray == 0)
         _exit(pause());
     CU_ASSERT_FATAL(stray > 0);
-    for (size_t i = 0; i < EVENT_STRAYS_MAX; i++)
+    for (size_t i = 0; i < RUN_STRAYS_MAX; i++)
         strays.pids[i] = stray;
     CU_ASSERT_EQUAL(run("exit 3", &event), 126);
     kill(stray, SIGKILL);

@@ -133,9 +133,9 @@ static void test_shell__the_saved_line_ends_before_a_value(void)
 static void test_shell__tab_inserts_the_common_part(void)
 {
     static const char *const cases[][2] = {
-        {"pw", "d "},     {"loc", "k"},        {"'step-", "down' "}, {"session k", "ill "},
-        {"histo", "ry "}, {"ls -o j", "son "}, {"put --if", "-"},    {"ls > /dev/nul", "l "},
-        {"# pw", ""},     {"pw\\", ""},
+        {"pw", "d "},    {"loc", "k"},        {"'step-", "down' "}, {"session k", "ill "},
+        {"histo", "ry"}, {"ls -o j", "son "}, {"put --if", "-"},    {"ls > /dev/nul", "l "},
+        {"# pw", ""},    {"pw\\", ""},
     };
     const struct complete_scope scope = {NULL, NULL, "/", &shell_builtins};
     for (size_t i = 0; i < COUNT(cases); i++) {

@@ -30,6 +30,16 @@ static void test_verdict__failures_in_the_start_period_do_not_count(void)
     CU_ASSERT(verdict_take(&v, false, START_MS + INTERVAL_MS));
 }
 
+static void test_verdict__a_leader_has_five_minutes_by_default(void)
+{
+    struct verdict v =
+        verdict_begin(VERDICT_HEALTHY, INTERVAL_MS, option_start_period.default_ms, 0);
+    int64_t run_ms = 0;
+    while (!verdict_take(&v, false, run_ms))
+        run_ms += INTERVAL_MS;
+    CU_ASSERT_EQUAL(run_ms, 5 * 60000 + INTERVAL_MS);
+}
+
 static void test_verdict__the_first_pass_ends_the_start_period(void)
 {
     struct verdict v = verdict_begin(VERDICT_HEALTHY, INTERVAL_MS, START_MS, 0);
@@ -86,6 +96,7 @@ int main(int argc, char **argv)
         TEST(test_verdict__the_first_run_decides_an_unknown_verdict),
         TEST(test_verdict__one_failure_alone_changes_nothing),
         TEST(test_verdict__failures_in_the_start_period_do_not_count),
+        TEST(test_verdict__a_leader_has_five_minutes_by_default),
         TEST(test_verdict__the_first_pass_ends_the_start_period),
         TEST(test_verdict__a_hung_service_is_out_after_three_intervals),
         TEST(test_verdict__a_short_interval_does_not_shorten_the_timeout),

@@ -93,8 +93,10 @@ void rpc_hurry_stream(struct rpc *rpc, uint64_t stream)
     tell("hurry");
 }
 
-void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status, const char *text)
+void rpc_close_stream(struct rpc *rpc, uint64_t stream, enum stream_status status,
+                      enum reason reason, const char *text)
 {
+    (void)reason;
     (void)rpc;
     (void)stream;
     CU_ASSERT_EQUAL(status, STREAM_STATUS_INVALID_ARGUMENT);

@@ -87,6 +87,30 @@ static void test_epochs__both_sides_follow_the_table(void)
     }
 }
 
+static void test_epochs__a_removed_machine_ends_no_cell_that_has_a_leader(void)
+{
+    const struct epoch_report cell = {1,
+                                      0,
+                                      STANCE_VOTES,
+                                      .voters_count = 1,
+                                      .is_voter = true,
+                                      .served = true,
+                                      .led = true,
+                                      .was_led = true};
+    struct epoch_report rehearsal = {
+        5, 7, STANCE_CLAIMS, .voters_count = 1, .is_voter = true, .served = true};
+
+    for (int is_removed = 0; is_removed <= 1; is_removed++) {
+        rehearsal.is_removed = is_removed;
+        const struct epoch_report all[] = {cell, rehearsal, cell};
+        CU_ASSERT_EQUAL(epoch_decide(&(struct epoch_view){all, 2, true, true}).move == EPOCH_EXIT,
+                        !is_removed);
+        CU_ASSERT_EQUAL(epoch_decide(&(struct epoch_view){all + 1, 2, true, true}).move ==
+                            EPOCH_EXIT,
+                        is_removed);
+    }
+}
+
 static void test_epochs__copies_need_an_original(void)
 {
     struct epoch_report r = {1, .voters_count = 3, .is_voter = true, .is_copy = true};
@@ -152,6 +176,7 @@ int main(int argc, char **argv)
         TEST(test_epochs__one_is_left_when_a_partition_heals),
         TEST(test_epochs__it_suffices_that_one_side_knows_the_address),
         TEST(test_epochs__both_sides_follow_the_table),
+        TEST(test_epochs__a_removed_machine_ends_no_cell_that_has_a_leader),
         TEST(test_epochs__copies_need_an_original),
         TEST(test_epochs__an_unused_epoch_is_overtaken_by_one_that_it_does_not_replace),
         TEST(test_epochs__backups_of_a_later_epoch_hold_up_only_a_cell_without_a_leader),
