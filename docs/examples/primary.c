@@ -44,10 +44,11 @@ static void work(void)
     fenced.flags = COORD_CREATE;
     fenced.if_sequencer = coord_election_sequencer(election);
     size_t length = strlen(name);
-    coord_error e = election == NULL ? coord_campaign_async(session, "/demo/primary", name, length,
-                                                            COORD_FOREVER, on_done, NULL)
-                                     : coord_set_async(session, "/demo/state", name, length,
-                                                       &fenced, 5000, on_done, NULL);
+    coord_error e =
+        election == NULL
+            ? coord_campaign_with_async(session, "/demo/primary", name, length, NULL, COORD_FOREVER,
+                                        on_done, NULL)
+            : coord_set_async(session, "/demo/state", name, length, &fenced, 5000, on_done, NULL);
     busy = e == COORD_OK;
 }
 

@@ -34,7 +34,8 @@ static void balance(void)
         if (leaving || !s->wanted)
             coord_cancel(session, s);
         else if (s->held == NULL && !s->pending && coord_session_safe_ms(session) > 0)
-            s->pending = !coord_campaign_async(session, path, "", 0, COORD_FOREVER, on_done, s);
+            s->pending =
+                !coord_campaign_with_async(session, path, "", 0, NULL, COORD_FOREVER, on_done, s);
     }
 }
 
@@ -78,14 +79,15 @@ static void on_start(void *context, coord_session *fresh)
 {
     coord_write_options o = COORD_WRITE_OPTIONS_INIT;
     o.flags = COORD_EPHEMERAL | COORD_PARENTS;
+    coord_watch_options members = COORD_WATCH_OPTIONS_INIT;
+    members.what = COORD_WATCH_CHILDREN | COORD_WATCH_PRESENT;
     coord_watch_close(watch);
     watch = NULL;
     session = fresh;
     check(coord_create_sequential_async(session, "/demo/workers/w", "", 0, &o, COORD_FOREVER,
                                         on_done, context));
-    check(coord_watch_open_async(session, "/demo/workers",
-                                 COORD_WATCH_CHILDREN | COORD_WATCH_PRESENT, on_change,
-                                 COORD_FOREVER, on_done, context));
+    check(coord_watch_open_with_async(session, "/demo/workers", &members, on_change, COORD_FOREVER,
+                                      on_done, context));
 }
 
 int main(void)
