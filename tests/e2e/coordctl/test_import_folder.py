@@ -379,13 +379,14 @@ class Size(Case):
         cell.measured("requests of a first import", count)
         self.assertEqual(answer["created"], 10051)
         self.assertTrue(answer["transactions"] <= count <= 200, count)
-        before = own.json("export", "--dry-run", self.top + "/0")["revision"]
+        last_change = "history", "--events", "-r", "-n", "1", self.top  # other tests' sessions still expire
+        before = own.json(*last_change)["events"]
         for options in SYNC, ():
             answer, count = self.requests("import", *options, folder, self.top)
             cell.measured("requests of an unchanged import", count)
             self.assertEqual((answer["unchanged"], answer["transactions"]), (10051, 0))
             self.assertTrue(50 <= count <= 200, count)
-        self.assertEqual(own.json("export", "--dry-run", self.top + "/0")["revision"], before)
+        self.assertEqual((len(before), own.json(*last_change)["events"]), (1, before))
         answer, count = self.requests("import", "--trim", *SYNC, folder, self.top)
         cell.measured("requests of an import that changes every file", count)
         self.assertEqual(answer["updated"], 10000)
