@@ -3,6 +3,7 @@
 
 #include "coordd/state/command.h"
 #include "coordd/state/hand_over.h"
+#include "coordd/state/past/trails.h"
 #include "coordd/state/seen.h"
 #include "libcoord/base/check.h"
 #include "libcoord/base/unpack.h"
@@ -39,6 +40,18 @@ static void fetch_ahead(const struct state *s, const Coord__V1__Batch *batch, si
     }
 }
 
+/* Loads the history's forks for the puts from `first` on, and returns where it has stopped. */
+static size_t fetch_trails(const struct state *s, const Coord__V1__Batch *batch, size_t first)
+{
+    struct slice paths[TRAILS_PREFETCH_MAX];
+    size_t count = 0, i = first;
+    for (; i < batch->n_commands && count < TRAILS_PREFETCH_MAX; i++)
+        if (batch->commands[i]->op_case == COORD__V1__COMMAND__OP_PUT)
+            paths[count++] = slice_of_string(batch->commands[i]->put->path);
+    trails_prefetch_paths(&s->versions, paths, count);
+    return i;
+}
+
 void state_apply(struct state *s, struct slice batch, struct state_output *out)
 {
     out->answers_count = out->events_count = out->sessions_count = out->audits_count = 0;
@@ -56,9 +69,13 @@ void state_apply(struct state *s, struct slice batch, struct state_output *out)
     hand_over_see_batch(s);
     history_begin_batch(s);
     versions_begin_batch(s, decoded);
-    for (size_t i = 0; i < decoded->n_commands; i++) {
+    for (size_t i = 0, fetched = 0; i < decoded->n_commands; i++) {
+        uint64_t serial = s->versions.serials_given;
         fetch_ahead(s, decoded, i);
         command_apply(s, out, decoded->commands[i], (uint32_t)i);
+        bool records = s->versions.serials_given != serial; /* then the next ones probably do too */
+        if (records && fetched <= i + 1 && i + 1 < decoded->n_commands)
+            fetched = fetch_trails(s, decoded, i + 1);
     }
     history_end_batch(s);
     versions_end_batch(s);

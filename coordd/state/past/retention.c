@@ -226,8 +226,14 @@ static bool age(struct versions *v, uint64_t goal)
 {
     uint64_t young_bytes_max =
         higher(goal / 2, minus(v->young_bytes_before, 4 * (uint64_t)VERSIONS_TRIM_BYTES));
-    while (trails_young_bytes(v) > young_bytes_max)
-        trails_age(v, version_above_serial(v, v->aged));
+    const struct version *entry = NULL;
+    for (size_t count = 0; trails_young_bytes(v) > young_bytes_max; count++) {
+        entry =
+            count == 0 ? version_above_serial(v, v->aged) : version_of(avl_next(&entry->by_serial));
+        if (count % TRAILS_PREFETCH_MAX == 2) /* a lone write ages one or two */
+            trails_prefetch_entries(entry);
+        trails_age(v, entry);
+    }
     return trails_young_bytes(v) <= goal / 2;
 }
 

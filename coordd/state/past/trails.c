@@ -6,6 +6,7 @@
 
 #include "coordd/state/path.h"
 #include "libcoord/base/check.h"
+#include "libcoord/base/prefetch.h"
 
 /* The end of a path sorts before a slash, and a slash before every other byte. */
 static unsigned byte_at(struct slice path, size_t at)
@@ -43,6 +44,56 @@ struct trail *trails_find(const struct versions *v, struct slice path)
 {
     struct trail *t = v->top == NULL ? NULL : (struct trail *)follow(v->top, path, TRAILS_LEAF);
     return t != NULL && slice_equal(trail_path(t), path) ? t : NULL;
+}
+
+static void prefetch_branch(const struct branch *b)
+{
+    prefetch_bytes(b, 1);
+    prefetch_bytes((const char *)b + sizeof(struct fork) - 1, 1);
+}
+
+void trails_prefetch_paths(const struct versions *v, const struct slice *paths, size_t count)
+{
+    const struct branch *at[TRAILS_PREFETCH_MAX];
+    for (size_t i = 0; i < count; i++)
+        at[i] = v->top;
+    for (bool moves = v->top != NULL; moves;) {
+        moves = false;
+        for (size_t i = 0; i < count; i++) {
+            if (at[i]->bit == TRAILS_LEAF)
+                continue;
+            at[i] = ((const struct fork *)at[i])->sides[side_of(paths[i], at[i]->bit)];
+            prefetch_branch(at[i]);
+            moves = true;
+        }
+    }
+    for (size_t i = 0; v->top != NULL && i < count; i++) {
+        const struct trail *t = (const struct trail *)at[i];
+        prefetch_bytes(t->path, 1);
+        prefetch_bytes(t->newest, sizeof *t->newest);
+    }
+}
+
+void trails_prefetch_entries(const struct version *first)
+{
+    const struct branch *at[TRAILS_PREFETCH_MAX];
+    size_t count = 0;
+    for (const struct version *e = first; e != NULL && count < TRAILS_PREFETCH_MAX;
+         e = version_of(avl_next(&e->by_serial))) {
+        prefetch_bytes(e, sizeof *e);
+        prefetch_bytes(e->trail, sizeof *e->trail);
+        at[count++] = &e->trail->branch;
+    }
+    for (bool moves = true; moves;) {
+        moves = false;
+        for (size_t i = 0; i < count; i++) {
+            if (at[i]->parent == NULL)
+                continue;
+            at[i] = &at[i]->parent->branch;
+            prefetch_branch(at[i]);
+            moves = true;
+        }
+    }
 }
 
 static struct trail *first_in(struct branch *b)

@@ -13,6 +13,7 @@ enum {
     TRAILS_MANY = 64,
     TRAILS_YOUNG_FACTOR = 4,
     TRAILS_CREATIONS_SHARE = 16,
+    TRAILS_PREFETCH_MAX = 16,
 };
 
 /* A fork or a trail, with the sums over its entries. */
@@ -60,6 +61,12 @@ struct trail *trails_at_least(const struct versions *v, struct slice path);
 struct trail *trails_next(const struct trail *t);
 /* Returns the oldest entry at or below `top`, or NULL. */
 struct version *trails_oldest_within(const struct versions *v, struct slice top);
+
+/* A walk through a large tree misses the processor's cache at each fork. These two load the forks
+ * of up to TRAILS_PREFETCH_MAX walks side by side, and change nothing. The second takes the entries
+ * from `first` on. */
+void trails_prefetch_paths(const struct versions *v, const struct slice *paths, size_t count);
+void trails_prefetch_entries(const struct version *first);
 
 /* Adds an entry that is newer than all others. */
 void trails_add(struct versions *v, struct slice path, struct version *entry);
