@@ -19,6 +19,7 @@ bool trip_read_progress(int fd, struct trip_progress *ret)
         .acked_bytes = info.tcpi_bytes_acked,
         .sacked_bytes = (uint64_t)info.tcpi_sacked * info.tcpi_snd_mss,
         .in_flight_bytes = (uint64_t)info.tcpi_unacked * info.tcpi_snd_mss,
+        .resent_count = info.tcpi_total_retrans,
     };
     return true;
 }

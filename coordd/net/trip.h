@@ -17,6 +17,7 @@ struct trip_progress {
     uint64_t acked_bytes;     /* since the connection began */
     uint64_t sacked_bytes;    /* selectively acknowledged (SACK); an estimate */
     uint64_t in_flight_bytes; /* sent, and not among acked_bytes; an estimate */
+    uint32_t resent_count;    /* of segments, since the connection began */
 };
 
 /* Reads the connection's counters from the kernel. Returns false for a UNIX socket. */

@@ -20,6 +20,7 @@ void stream_turns_init(struct stream_turns *t, struct rpc *rpc, enum replica_str
     *t = (struct stream_turns){.rpc = rpc, .connection = takes_turns ? c : NULL};
     outbox_init(&t->outbox);
     turn_init(&t->turn, connection_counted_bytes(c));
+    t->turn.is_shared = kind == REPLICA_STREAM_STALE;
 }
 
 static void drop_waiting(struct stream_turns *t)
@@ -111,6 +112,8 @@ void stream_turns_report(const struct turn *turn, struct turn_report *ret)
         .round_trip_ns = (int64_t)progress.round_trip_us * 1000,
         .delivered_bytes = progress.acked_bytes + progress.sacked_bytes,
         .in_flight_bytes = progress.in_flight_bytes,
+        .resent_count = progress.resent_count,
+        .has_gap = progress.sacked_bytes > 0,
         .is_done = !is_open || (!t->is_sending && progress.acked_bytes >= t->end_bytes),
     };
 }

@@ -11,6 +11,7 @@ enum {
     LOOK_MS = 2,
     LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
     SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
+    FIRST_ACKS_MIN = 3,       /* other traffic may have delayed a single one */
     FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
 };
 
@@ -21,7 +22,9 @@ static void forget_line(struct turns *t, int64_t now_ns)
     t->peak_bytes_s[1] = ASSUMED_BYTES_S;
     t->count_max = TURNS_COUNT_MIN;
     t->was_full = t->has_slowed = t->is_trying = false;
+    t->is_probing = true;
     t->first_ack_ns = NEVER_NS;
+    t->first_acks_count = 0;
     t->late_ns = 0;
     t->each_bytes_s = t->best_bytes_s = 0;
     t->turns_ns = 0;
@@ -34,6 +37,7 @@ void turns_init(struct turns *t, turn_reporter *report, turn_asker *ask)
     list_init(&t->waiting);
     list_init(&t->asked);
     list_init(&t->running);
+    list_init(&t->shared);
     for (int rank = 0; rank < TURN_RANKS; rank++)
         list_init(&t->waiting_by_rank[rank]);
 }
@@ -45,6 +49,7 @@ void turn_init(struct turn *turn, uint64_t *counted_bytes)
     list_init(&turn->waiting);
     list_init(&turn->running);
     list_init(&turn->in_rank);
+    list_init(&turn->in_shared);
 }
 
 static uint64_t per_second(uint64_t bytes, int64_t ns)
@@ -54,7 +59,20 @@ static uint64_t per_second(uint64_t bytes, int64_t ns)
 
 static uint64_t load_of(const struct turn *turn)
 {
-    return turn->is_paused ? 0 : per_second(turn->bytes, turn->horizon_ns);
+    uint64_t bytes = turn->bytes * (turn->is_shared ? TURN_SHARERS : 1);
+
+    return turn->is_paused ? 0 : per_second(bytes, turn->horizon_ns);
+}
+
+/* One shared turn takes up the least count. */
+static uint32_t weight_of(const struct turn *turn)
+{
+    return turn->is_shared ? TURNS_COUNT_MIN : 1;
+}
+
+static uint32_t count_of(const struct turn *turn)
+{
+    return turn->is_paused ? 0 : weight_of(turn);
 }
 
 /* Returns the horizon of a turn on this connection. The kernel keeps reporting the old round trip
@@ -62,7 +80,8 @@ static uint64_t load_of(const struct turn *turn)
  * not delay, is used if it is longer. */
 static int64_t horizon_of(const struct turns *t, const struct turn_report *r)
 {
-    int64_t trip_ns = ns_max(r->round_trip_ns, t->first_ack_ns == NEVER_NS ? 0 : t->first_ack_ns);
+    int64_t trip_ns =
+        ns_max(r->round_trip_ns, t->first_acks_count < FIRST_ACKS_MIN ? 0 : t->first_ack_ns);
 
     return ms_to_ns(TURN_HORIZON_MS) +
            TURN_ROUND_TRIPS * ns_min(trip_ns, ms_to_ns(TURN_ROUND_TRIP_MS_MAX));
@@ -82,7 +101,7 @@ static bool has_room(const struct turns *t)
 
     if (t->active_count < t->count_max)
         return true;
-    if (was_late && t->load_bytes_s >= 2 * t->last_bytes_s)
+    if (t->is_probing || (was_late && t->load_bytes_s >= 2 * t->last_bytes_s))
         return false;
     return t->load_bytes_s < t->peak_bytes_s[0] || t->load_bytes_s < t->peak_bytes_s[1];
 }
@@ -146,7 +165,7 @@ static void measure(struct turns *t, int64_t began_ns, int64_t ended_ns, int64_t
         forget_line(t, began_ns);
         return;
     }
-    if (t->was_full)
+    if (t->was_full && !t->is_probing)
         adapt_count(t, began_ns - t->period.since_ns, horizon_ns);
     t->last_bytes_s = per_second(t->period.bytes, ended_ns - t->period.since_ns);
     /* Only a period in which streams had to wait can show that the line is slower than assumed. */
@@ -200,14 +219,14 @@ static void admit_answerers(struct turns *t, int64_t now_ns)
 
 static void charge(struct turns *t, const struct turn *turn)
 {
-    t->active_count += !turn->is_paused;
+    t->active_count += count_of(turn);
     t->active_by_rank[turn->running_rank] += !turn->is_paused;
     t->load_bytes_s += load_of(turn);
 }
 
 static void discharge(struct turns *t, const struct turn *turn)
 {
-    t->active_count -= !turn->is_paused;
+    t->active_count -= count_of(turn);
     t->active_by_rank[turn->running_rank] -= !turn->is_paused;
     t->load_bytes_s -= load_of(turn);
 }
@@ -238,11 +257,21 @@ static bool has_stopped(const struct turn *turn, const struct turn_report *r)
     return turn->moved_ns == turn->began_ns && still_ns > ms_to_ns(TURN_GONE_MS);
 }
 
+/* Returns whether the turn's first acknowledgement shows the round trip. It does not after a
+ * loss (Karn's rule), or behind the transfers of other servers. */
+static bool times_the_route(const struct turn *turn, const struct turn_report *r)
+{
+    return turn->began_idle && !turn->is_shared && r->resent_count == turn->resent_count &&
+           !r->has_gap;
+}
+
 static void count_delivered(struct turns *t, struct turn *turn, const struct turn_report *r)
 {
     if (r->delivered_bytes > turn->delivered_bytes) {
-        if (turn->began_idle && turn->moved_ns == turn->began_ns) /* its first acknowledgement */
-            t->first_ack_ns = ns_min(t->first_ack_ns, ns_max(t->looked_ns - turn->began_ns, 0));
+        if (turn->moved_ns == turn->began_ns && times_the_route(turn, r)) {
+            t->first_ack_ns = ns_min(t->first_ack_ns, turn->line_ns);
+            t->first_acks_count += t->first_acks_count < FIRST_ACKS_MIN;
+        }
         turn->delivered_bytes = r->delivered_bytes;
         turn->moved_ns = r->at_ns;
     }
@@ -270,6 +299,16 @@ static void demote(struct turns *t, struct turn *turn)
     list_append(&t->waiting_by_rank[TURN_SLOW], &turn->in_rank);
 }
 
+/* A client that is short of CPU time has no bytes in flight, so it causes no jam. Nor does a lone
+ * client on a thin line. */
+static void count_line_time(struct turns *t, struct turn *turn, int64_t now_ns)
+{
+    turn->line_ns += ns_max(now_ns - ns_max(t->looked_ns, turn->began_ns), 0);
+    if (turn->is_shared && turn->line_ns > ms_to_ns(TURN_JAM_MS) &&
+        t->waiting_count > TURNS_COUNT_MIN)
+        t->jammed_ns = now_ns;
+}
+
 static void look(struct turns *t, int64_t now_ns)
 {
     struct turn_report r = {.at_ns = now_ns};
@@ -285,7 +324,10 @@ static void look(struct turns *t, int64_t now_ns)
         if (!r.is_done && now_ns - turn->began_ns > turn->horizon_ns)
             demote(t, turn);
         if (uses_line(turn, &r))
-            t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS));
+            t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS)) * weight_of(turn);
+        t->is_probing &= turn->is_shared && !r.is_done;
+        if (!r.is_done && r.in_flight_bytes > 0)
+            count_line_time(t, turn, now_ns);
         discharge(t, turn);
         turn->horizon_ns = horizon_of(t, &r);
         turn->is_paused = has_stopped(turn, &r);
@@ -314,6 +356,8 @@ void turns_wait(struct turns *t, struct turn *turn)
         return;
     list_append(&t->waiting, &turn->waiting);
     list_append(&t->waiting_by_rank[turn->rank], &turn->in_rank);
+    if (turn->is_shared)
+        list_append(&t->shared, &turn->in_shared);
     t->waiting_count++;
 }
 
@@ -338,6 +382,16 @@ static struct turn *outranking_waiter(const struct turns *t)
     return NULL;
 }
 
+static bool is_jammed(const struct turns *t)
+{
+    return t->jammed_ns != 0 && t->looked_ns - t->jammed_ns < ms_to_ns(TURN_LATE_MS);
+}
+
+bool turns_dismisses(const struct turns *t, const struct turn *turn)
+{
+    return turn->is_shared && is_jammed(t);
+}
+
 struct turn *turns_next(struct turns *t, int64_t now_ns)
 {
     if (t->waiting_count == 0)
@@ -346,6 +400,8 @@ struct turn *turns_next(struct turns *t, int64_t now_ns)
         admit_answerers(t, now_ns);
     if (has_room(t) ? now_ns - t->looked_ns > ms_to_ns(FORGET_MS) / 4 : now_ns >= may_look_at_ns(t))
         look(t, now_ns);
+    if (is_jammed(t) && !list_empty(&t->shared))
+        return container_of(t->shared.next, struct turn, in_shared);
     if (list_empty(&t->waiting))
         return NULL;
     t->was_full |= !has_room(t);
@@ -358,6 +414,7 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
 
     CHECK(t->waiting_count > 0 && !turn->is_asked);                       /* TU4 */
     CHECK(turn == (has_room(t) ? next_waiter(t) : outranking_waiter(t))); /* TU2 */
+    CHECK(!turns_dismisses(t, turn));                                     /* TU5 */
     if (has_room(t))
         t->serves_newest = !t->serves_newest;
     t->report(turn, &r);
@@ -370,6 +427,9 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
     turn->rank = TURN_PROMPT;
     turn->horizon_ns = horizon_of(t, &r);
     turn->began_idle = r.in_flight_bytes == 0;
+    turn->resent_count = r.resent_count;
+    turn->line_ns = 0;
+    t->is_probing &= turn->is_shared;
     turn->began_ns = turn->moved_ns = r.at_ns;
     turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
     list_append(&t->running, &turn->running);
@@ -383,6 +443,7 @@ void turns_withdraw(struct turns *t, struct turn *turn)
     turn->is_asked = false;
     list_remove(&turn->waiting);
     list_remove(&turn->in_rank);
+    list_remove(&turn->in_shared);
 }
 
 void turns_leave(struct turns *t, struct turn *turn)
@@ -416,7 +477,7 @@ void turns_check(const struct turns *t)
 
         CHECK(!is_late(turn, t->looked_ns)); /* TU3 */
         running_count++;
-        active_count += !turn->is_paused;
+        active_count += count_of(turn);
         load_bytes_s += load_of(turn);
     }
     CHECK(waiting_count == t->waiting_count && running_count == t->running_count &&

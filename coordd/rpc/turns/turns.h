@@ -27,6 +27,12 @@
  * turn ends when its last byte is acknowledged, or TURN_LATE_MS after its horizon. A late transfer
  * goes on, but no longer keeps others waiting.
  *
+ * Answers to stale reads are shared turns: all servers send them at the same time, perhaps over one
+ * line to their clients. Each server would then fill that line. So a shared turn counts more
+ * against both limits, and runs alone until one has ended. If it uses the line for TURN_JAM_MS, the
+ * line is too slow for several servers, and a crowd of shared waiters is dismissed. Clients that
+ * follow a value then ask the leader, which paces them all.
+ *
  * Machines often die together, and each would hold a turn until it is paused. So when a turn shows
  * that its client is gone, all waiters are asked: each is sent an empty message, and is passed over
  * until its connection acknowledges something.
@@ -37,6 +43,7 @@
  *      of the first kind goes to the oldest waiter.
  * TU3  After a look, no turn runs that is older than its horizon plus TURN_LATE_MS.
  * TU4  A waiter that was asked begins no turn before it has answered.
+ * TU5  No shared turn begins during a jam.
  *
  * Pure. Design: docs/internals/decisions/0073-large-messages-take-turns.md. */
 #ifndef COORD_RPC_TURNS_TURNS_H
@@ -55,6 +62,8 @@ enum {
     TURN_GONE_MS = 375,    /* a turn pauses if its first acknowledgement takes this long */
     TURN_LATE_MS = 2000,   /* a turn ends after this long, even if it is unfinished */
     TURNS_COUNT_MIN = 2,
+    TURN_SHARERS = 5,  /* the load of a shared turn counts so many times */
+    TURN_JAM_MS = 250, /* a jam then lasts for TURN_LATE_MS */
     /* may_try_more refuses above this horizon, because a transfer could then last over a second. */
     TURN_TRY_HORIZON_MS_MAX = 375,
 };
@@ -65,7 +74,9 @@ struct turn_report {
     int64_t round_trip_ns;    /* the connection's shortest round trip of the last minutes */
     uint64_t delivered_bytes; /* since the connection began, with those acknowledged selectively */
     uint64_t in_flight_bytes;
-    bool is_done; /* the turn's last byte is acknowledged, or the connection has ended */
+    uint32_t resent_count; /* of segments, since the connection began */
+    bool has_gap;          /* later bytes are acknowledged, and earlier ones not */
+    bool is_done;          /* the turn's last byte is acknowledged, or the connection has ended */
 };
 
 /* Whether a stream's last turn was seen to outlast its horizon. The best rank is first. */
@@ -81,6 +92,10 @@ struct turn {
     enum turn_rank rank, running_rank; /* the ranks of its next and its running turn */
     uint64_t asked_bytes;              /* the connection's delivered_bytes when it was asked */
     bool is_asked; /* it has yet to answer; `waiting` is in turns.asked, and `in_rank` in no list */
+    struct list in_shared; /* in turns.shared while it waits, if `is_shared` */
+    int64_t line_ns;       /* how long it has had bytes in flight */
+    uint32_t resent_count; /* the connection's when the turn began */
+    bool is_shared;        /* the caller may set it after turn_init */
     bool is_paused;
     bool began_idle; /* nothing was in flight when the turn began */
 };
@@ -102,14 +117,15 @@ struct turns {
     struct list waiting, asked, running;   /* borrowed until turns_leave */
     uint32_t waiting_count, running_count; /* waiting_count includes the list `asked` */
     int64_t asked_ns, listens_ns; /* when waiters were last asked; when answers are next checked */
-    uint32_t active_count;        /* the running turns that are not paused */
-    struct list waiting_by_rank[TURN_RANKS];
+    uint32_t active_count;        /* the running turns that are not paused, by their weights */
+    struct list waiting_by_rank[TURN_RANKS], shared;
     uint32_t active_by_rank[TURN_RANKS];
     uint64_t load_bytes_s;
     bool serves_newest; /* the newest waiter is next, and not the oldest */
     int64_t looked_ns;
     /* The shortest time to the first acknowledgement of a turn that began idle, or NEVER_NS. */
     int64_t first_ack_ns;
+    uint32_t first_acks_count; /* the turns that it covers, up to the few that are needed */
 
     struct turns_tally sample; /* covers some milliseconds; for the limit on the rate */
     /* The best sample of this period, and that of the one before or else an assumed rate. */
@@ -120,6 +136,8 @@ struct turns {
     bool was_full;             /* a waiter found no room in this period */
     uint64_t last_bytes_s;     /* the throughput of the last period that was measured */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
+    int64_t jammed_ns;         /* when a look last found a jam; or 0 */
+    bool is_probing;           /* only shared turns have begun, and none has ended */
     uint64_t largest_bytes;    /* the size of the largest turn at the last look */
     uint32_t count_max;
     bool is_trying;  /* adapt_count has set count_max as an experiment */
@@ -134,8 +152,10 @@ void turn_init(struct turn *turn, uint64_t *counted_bytes);
 
 /* Puts the stream at the end of the queue, unless it waits already. */
 void turns_wait(struct turns *t, struct turn *turn);
-/* Returns the stream whose turn has come, or NULL. The caller must then call turns_begin. */
+/* Returns the stream whose turn has come, or NULL. The caller must then call turns_begin, unless
+ * turns_dismisses says that it must withdraw the stream and end it. */
 struct turn *turns_next(struct turns *t, int64_t now_ns);
+bool turns_dismisses(const struct turns *t, const struct turn *turn);
 void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes);
 /* Takes the stream out of the queue. A turn that runs goes on. */
 void turns_withdraw(struct turns *t, struct turn *turn);

@@ -12,7 +12,7 @@ static struct turn streams[STREAMS];
 static struct turn_report reports[STREAMS];
 static uint64_t counted[STREAMS];
 static int64_t now_ns, pause_ns;
-static int begun_count, asked_count;
+static int begun_count, asked_count, dismissed_count;
 
 static void report(const struct turn *turn, struct turn_report *ret)
 {
@@ -30,8 +30,14 @@ static void pass_ms(int ms)
 {
     for (int i = 0; i < ms; i++) {
         now_ns += NS_PER_MS;
-        for (struct turn *next; (next = turns_next(&turns, now_ns)) != NULL; begun_count++) {
+        for (struct turn *next; (next = turns_next(&turns, now_ns)) != NULL;) {
+            if (turns_dismisses(&turns, next)) {
+                turns_withdraw(&turns, next);
+                dismissed_count++;
+                continue;
+            }
             CU_ASSERT_PTR_EQUAL(next, &streams[begun_count]);
+            begun_count++;
             turns_begin(&turns, next, BYTES);
         }
         turns_check(&turns);
@@ -39,18 +45,24 @@ static void pass_ms(int ms)
 }
 
 /* They wait in the order 0, 2, 4, ... 5, 3, 1, so that their turns come by their numbers. */
-static void begin(bool on_one_connection)
+static void enqueue(bool on_one_connection, bool are_shared)
 {
     turns_init(&turns, report, ask);
     now_ns = NS_PER_S;
-    pause_ns = begun_count = asked_count = 0;
+    pause_ns = begun_count = asked_count = dismissed_count = 0;
     for (int i = 0; i < STREAMS; i++) {
         reports[i] = (struct turn_report){0};
         turn_init(&streams[i], &counted[on_one_connection ? 0 : i]);
+        streams[i].is_shared = are_shared;
     }
     for (int i = 0; i < STREAMS; i++)
         turns_wait(&turns, &streams[i < STREAMS / 2 ? 2 * i : 2 * (STREAMS - i) - 1]);
     pass_ms(1);
+}
+
+static void begin(bool on_one_connection)
+{
+    enqueue(on_one_connection, false);
     CU_ASSERT_EQUAL_FATAL(begun_count, FIRST_COUNT);
 }
 
@@ -248,6 +260,65 @@ static void test_turns__a_full_line_gets_twice_its_turns_only_once(void)
     CU_ASSERT(most_turns_in_ms(3000, UINT32_MAX, LINE_BYTES_MS) <= FITTING * 3 / 2);
 }
 
+static void test_turns__a_first_acknowledgement_after_a_loss_shows_no_long_route(void)
+{
+    enum { SOUND, RESENT, GAP, UNSENT, ALONE, CASES };
+    for (int kind = SOUND; kind < CASES; kind++) {
+        begin(false);
+        acknowledge(FIRST_COUNT, 0, kind == UNSENT ? 0 : PACKET_BYTES);
+        pass_ms(200);
+        acknowledge(kind == ALONE ? 1 : FIRST_COUNT, PACKET_BYTES, PACKET_BYTES);
+        for (int i = 0; i < FIRST_COUNT; i++) {
+            reports[i].resent_count = kind == RESENT;
+            reports[i].has_gap = kind == GAP;
+        }
+        pass_ms(5);
+        CU_ASSERT_EQUAL(begun_count > FIRST_COUNT, kind == SOUND);
+    }
+}
+
+static void test_turns__a_shared_turn_runs_alone_until_it_has_ended(void)
+{
+    enqueue(false, true);
+    for (uint64_t bytes = 0; bytes < BYTES; bytes += BYTES / 10) {
+        acknowledge(1, bytes, PACKET_BYTES);
+        pass_ms(1);
+    }
+    pass_ms(TURN_JAM_MS / 2);
+    CU_ASSERT_EQUAL(begun_count, 1);
+    reports[0].is_done = true;
+    pass_ms(1);
+    CU_ASSERT(begun_count > 2 && begun_count <= 4); /* the line would carry 12 unshared ones */
+}
+
+static void test_turns__a_slow_shared_turn_dismisses_the_shared_waiters(void)
+{
+    enqueue(false, true);
+    turns_withdraw(&turns, &streams[1]);
+    streams[1].is_shared = false;
+    turns_wait(&turns, &streams[1]);
+    acknowledge(1, PACKET_BYTES, PACKET_BYTES);
+    pass_ms(TURN_JAM_MS);
+    CU_ASSERT_EQUAL(dismissed_count, 0);
+    pass_ms(2);
+    CU_ASSERT_EQUAL(dismissed_count, STREAMS - 2);
+    CU_ASSERT_EQUAL(turns.waiting_count + turns.running_count, 2);
+}
+
+static void test_turns__a_busy_client_or_a_lone_one_causes_no_jam(void)
+{
+    for (int is_lone = 0; is_lone < 2; is_lone++) {
+        enqueue(false, true);
+        for (int i = 2; is_lone && i < STREAMS; i++)
+            turns_withdraw(&turns, &streams[i]);
+        for (uint64_t i = 1; i < 10; i++) {
+            acknowledge(1, i * PACKET_BYTES, is_lone ? PACKET_BYTES : 0);
+            pass_ms(TURN_JAM_MS / 2);
+        }
+        CU_ASSERT_EQUAL(dismissed_count, 0);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -263,6 +334,10 @@ int main(int argc, char **argv)
         TEST(test_turns__after_a_client_is_gone_only_waiters_that_answer_get_a_turn),
         TEST(test_turns__clients_that_need_just_a_horizon_get_more_turns),
         TEST(test_turns__a_full_line_gets_twice_its_turns_only_once),
+        TEST(test_turns__a_first_acknowledgement_after_a_loss_shows_no_long_route),
+        TEST(test_turns__a_shared_turn_runs_alone_until_it_has_ended),
+        TEST(test_turns__a_slow_shared_turn_dismisses_the_shared_waiters),
+        TEST(test_turns__a_busy_client_or_a_lone_one_causes_no_jam),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);
