@@ -232,8 +232,8 @@ static void check_execute(struct sim *s, const struct server *n, struct slice by
 void check_reply(struct sim *s, const struct server *n, uint64_t channel, struct slice bytes)
 {
     struct channel *c = channel_find(s, channel);
-    if (c == NULL || c->kind == REPLICA_STREAM_ZOOKEEPER) /* judged where it arrives */
-        return;
+    if (c == NULL || c->kind == REPLICA_STREAM_ZOOKEEPER || c->kind == REPLICA_STREAM_STALE)
+        return; /* judged where it arrives */
     if (c->kind == REPLICA_STREAM_EXECUTE) {
         check_execute(s, n, bytes); /* the rest is judged where it arrives */
         return;

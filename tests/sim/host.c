@@ -137,7 +137,8 @@ static void handle(struct host *h, const struct host_input *input)
     case REPLICA_STREAM_ZOOKEEPER:
         zookeeper_input(h, input);
         break;
-    case REPLICA_STREAM_STALE: /* the players make their stale reads as calls */
+    case REPLICA_STREAM_STALE:
+        follower_input(&s->clients[input->owner], input);
         break;
     }
 }

@@ -145,6 +145,10 @@ static const char *const count_names[COUNT_KINDS] = {
     [COUNT_PAST_AGREEMENTS] = "pasts compared between members",
     [COUNT_SPAN_READS] = "reads that showed a confirmation",
     [COUNT_SPAN_LEADER_CHANGES] = "changes of leader within a command",
+    [COUNT_FETCHES_TAKEN] = "values fetched from any server",
+    [COUNT_FETCHES_BEHIND] = "fetches from a server that was behind",
+    [COUNT_FETCHES_REFUSED] = "fetches that got no such value",
+    [COUNT_FETCHES_UNANSWERED] = "fetches from a silent server",
     [COUNT_HISTORY_SEARCHES] = "searches in histories",
     [COUNT_HISTORY_SEARCHES_GIVEN_UP] = "searches that gave up",
 };

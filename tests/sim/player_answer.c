@@ -123,6 +123,8 @@ static void judge(struct client *c, const struct call *call, enum err status,
     check_answer(s, c->index, call, status, a);
     if (call->op == OP_WATCH)
         watcher_answer(c, call->watch, a);
+    if (a->body_case == COORD__V1__ANSWER__BODY_LISTING)
+        follower_listed(c, a);
     if (a->body_case == COORD__V1__ANSWER__BODY_CONTENT && a->content->stat != NULL)
         c->player.generations[call->path] = a->content->stat->content_generation;
     if (a->body_case == COORD__V1__ANSWER__BODY_STAT)

@@ -365,6 +365,8 @@ void player_read(struct client *c, enum op op, uint32_t path)
         break;
     case OP_LIST:
         list.path = directory;
+        list.content_bytes_max = follower_bytes_max(c);
+        list.contents = list.content_bytes_max != 0;
         r.op_case = COORD__V1__READ__OP_LIST;
         r.list = &list;
         break;
@@ -407,7 +409,8 @@ void player_watch(struct client *c, uint32_t path)
     m.content = !m.lock || prng_chance(&s->work_random, 1, 2);
     m.subtree = prng_chance(&s->work_random, 1, 6);
     m.children = prng_chance(&s->work_random, 1, 6);
-    m.value = prng_chance(&s->work_random, 1, 3);
+    m.value_bytes_max = follower_bytes_max(c);
+    m.value = prng_chance(&s->work_random, 1, 3) || m.value_bytes_max != 0;
     if (prng_chance(&s->work_random, 1, 3) && s->acknowledged_revision > 0)
         m.known_revision = 1 + prng_below(&s->work_random, s->acknowledged_revision);
     watcher_add(&c->watcher, path, &m);

@@ -41,6 +41,7 @@ void watcher_add(struct watcher *w, uint32_t path, const Coord__V1__Watch *asked
                                          .subtree = asked->subtree,
                                          .children = asked->children,
                                          .value = asked->value,
+                                         .value_bytes_max = asked->value_bytes_max,
                                          .from_past = asked->known_revision != 0,
                                          .revision = asked->known_revision,
                                          .told = UINT64_MAX,
@@ -179,7 +180,12 @@ static void check_content(struct client *c, const struct watch *w, const Coord__
     }
     bool carries = w->value && (event->kind == COORD__V1__EVENT__KIND__CREATED ||
                                 event->kind == COORD__V1__EVENT__KIND__CONTENT);
-    if (event->value.len == 0) {
+    if (carries && event->stat != NULL && w->value_bytes_max != 0 &&
+        v->content_length > w->value_bytes_max) {
+        if (event->value.len > 0)
+            wrong(c, w, event, "has a value above its limit");
+        follower_fetch(c, m->paths[path].text, event->stat, event->revision);
+    } else if (event->value.len == 0) {
         if (carries && v->content_length > 0 && now->alive &&
             now->content_generation == event->revision)
             wrong(c, w, event, "has no value, but nothing was written since");

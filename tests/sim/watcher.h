@@ -20,6 +20,7 @@ struct watch {
     uint64_t id;
     uint32_t path;
     bool content, lock, subtree, children, value;
+    uint32_t value_bytes_max;
     bool from_past, answered;
     uint64_t revision; /* it was told all before, and of it ... */
     uint64_t told;     /* ... those: a bit for each event of the revision */

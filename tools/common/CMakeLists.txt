@@ -1,4 +1,4 @@
-# What coordctl and the console share. It uses only <coord/coord.h>, libcoord/base and the clock.
+# What coordctl and the console share. It uses <coord/coord.h>, libcoord/base, the clock, and the headers that tools/dev/layers names.
 add_library(coord_common STATIC
     arrivals.c
     claims.c
@@ -9,6 +9,7 @@ add_library(coord_common STATIC
     json.c
     json_forms.c
     kind.c
+    left_out.c
     liars.c
     memory.c
     mirror.c

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "libcoord/src/ops/fetch.h"
 #include "tools/common/arrivals.h"
+#include "tools/common/left_out.h"
 #include "tools/common/memory.h"
 #include "tools/common/paths.h"
 #include "tools/common/walk.h"
@@ -15,8 +17,9 @@ struct change {
     uint64_t revision;
     bool deleted, ephemeral, transient;
     enum tree_lock lock;
-    char *path, *value; /* owned; without a value, a later event follows */
+    char *path, *value; /* owned; without a value, it is left out or a later event follows */
     size_t length;
+    uint64_t left_out; /* as in struct tree */
 };
 
 /* One call of mirror_update. */
@@ -27,6 +30,7 @@ struct update {
     struct tree thinned; /* the nodes of `fresh` that may have lost a child since the last update */
     uint64_t newest;     /* the highest revision that modified a node of `fresh` */
     size_t expected;     /* the children that those nodes had when they were read */
+    int outrun_count;    /* the rounds in which a value changed before it was fetched */
 };
 
 /* The watch of a source, and the last request about it. It is the context of their callbacks. */
@@ -53,7 +57,7 @@ static void set_kind(struct tree *node, bool ephemeral, bool transient, enum tre
 
 static size_t change_bytes(const struct change *c)
 {
-    return sizeof(*c) + strlen(c->path) + c->length;
+    return sizeof(*c) + strlen(c->path) + (c->value != NULL ? c->length : 0);
 }
 
 static void on_event(void *context, const coord_event *e)
@@ -73,6 +77,10 @@ static void on_event(void *context, const coord_event *e)
             .value = e->value != NULL ? memory_copy(e->value, e->value_length) : NULL,
             .length = e->value_length,
         };
+        if (e->value == NULL && e->exists && e->stat.content_bytes > FETCH_INLINE_BYTES_MAX) {
+            c->left_out = e->stat.content_generation;
+            c->length = e->stat.content_bytes;
+        }
         m->queued_bytes += change_bytes(c);
         *m->tail = c;
         m->tail = &c->next;
@@ -80,6 +88,17 @@ static void on_event(void *context, const coord_event *e)
     pthread_mutex_unlock(&m->mutex);
     if (!atomic_exchange(&m->changed, true))
         m->wake();
+}
+
+static void apply(struct tree *to, const struct change *c)
+{
+    if (c->deleted) {
+        tree_remove(to, c->path);
+        return;
+    }
+    struct tree *node = tree_set(to, c->path, c->value, c->length);
+    set_kind(node, c->ephemeral, c->transient, c->lock);
+    node->left_out = c->left_out;
 }
 
 /* Removes the changes up to a revision, and applies them unless `to` is NULL. The mutex is held. */
@@ -91,11 +110,8 @@ static void take_changes(struct mirror *m, uint64_t revision, struct tree *to)
             m->tail = &c->next;
             continue;
         }
-        if (to != NULL && c->deleted)
-            tree_remove(to, c->path);
-        else if (to != NULL)
-            set_kind(tree_set(to, c->path, c->value, c->length), c->ephemeral, c->transient,
-                     c->lock);
+        if (to != NULL)
+            apply(to, c);
         *m->tail = c->next;
         m->queued_bytes -= change_bytes(c);
         free(c->path);
@@ -307,8 +323,8 @@ static bool open_watch(struct mirror_source *q, coord_error *ret)
     if (q->watch != NULL)
         return false;
     options.what |= COORD_WATCH_VALUE | (s->subtree ? COORD_WATCH_SUBTREE : 0U);
-    *ret = coord_watch_open_with_async(m->session, s->path, &options, on_event, m->deadline_ms,
-                                       on_answer, q);
+    *ret = (m->fetches ? fetch_watch_async : coord_watch_open_with_async)(
+        m->session, s->path, &options, on_event, m->deadline_ms, on_answer, q);
     return true;
 }
 
@@ -349,6 +365,22 @@ static void count_hidden(const struct mirror_source *q)
     tree_set_hidden(&q->m->nodes, path, hidden);
 }
 
+/* Values that change faster than they can be fetched must come with their events. */
+static coord_error fetch_left_out(struct update *u)
+{
+    enum { OUTRUN_MAX = 2 };
+    struct mirror *m = u->m;
+    bool is_outrun = false;
+    coord_error error = check_size(u, tree_bytes(&m->nodes));
+    if (error == COORD_OK)
+        error = left_out_fetch(&m->nodes, m->session, m->deadline_ms, &is_outrun, u->why);
+    if (error != COORD_OK || !is_outrun || ++u->outrun_count < OUTRUN_MAX)
+        return error;
+    m->fetches = false;
+    mirror_detach(m);
+    return ask_all(u, open_watch);
+}
+
 /* A read that was sent again may have a later revision than those behind it. All are then read
  * again. */
 static coord_error catch_up(struct update *u, bool *ret_complete)
@@ -369,6 +401,8 @@ static coord_error catch_up(struct update *u, bool *ret_complete)
         if (is_whole && q->source->subtree)
             count_hidden(q);
     }
+    if (error == COORD_OK && is_whole && m->fetches && tree_has_unknown(&m->nodes))
+        error = fetch_left_out(u);
     *ret_complete = error == COORD_OK && is_whole && !tree_has_unknown(&m->nodes);
     return error;
 }

@@ -27,7 +27,8 @@ struct mirror {
     struct tree nodes;
     uint64_t revision;   /* every node in `nodes` existed at this revision or a later one */
     atomic_bool changed; /* set, and `wake` called, at each event; the caller clears it */
-    struct walk_progress progress; /* the caller may set it */
+    struct walk_progress progress; /* the caller may set it, and the next before an update */
+    bool fetches;                  /* new large values come from any server (left_out.h) */
 
     const struct source *sources; /* borrowed until mirror_release */
     size_t sources_count;

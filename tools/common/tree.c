@@ -71,6 +71,7 @@ struct tree *tree_set(struct tree *t, const char *path, const void *value, size_
     t->exists = true;
     t->value = value != NULL ? memory_copy(value, length) : NULL;
     t->length = length;
+    t->left_out = 0;
     return t;
 }
 

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* What a node's stat says about its lock. */
 enum tree_lock {
@@ -25,6 +26,7 @@ struct tree {
     enum tree_lock lock;
     char *value; /* owned, with a NUL after it; NULL if it is unknown */
     size_t length;
+    uint64_t left_out;     /* without a value: the generation of a large one to fetch, or 0 */
     struct tree *children; /* owned; sorted bytewise by name */
     size_t count;
     size_t hidden; /* further children, which access lists hide */

@@ -151,9 +151,14 @@ coord_error folder_watch_async(struct folder *f, coord_session *session, const c
 
 /* ---- reading ---- */
 
+struct folder_read {
+    struct fetch fetch;
+    struct folder *folder; /* counted */
+};
+
 static coord_error load(struct call *c, coord_error e)
 {
-    struct folder *f = *(struct folder **)c->state;
+    struct folder *f = ((struct folder_read *)c->state)->folder;
     if (e == COORD_OK || e == COORD_ERR_NO_NODE) {
         folder_nodes_load(&f->nodes, f->path, &c->result);
         f->read_revision = f->nodes.revision;
@@ -172,9 +177,9 @@ coord_error op_folder_read(struct call *c, struct folder *f)
     need_revision(f, 0);
     pthread_mutex_unlock(&f->session->mutex);
     folder_forget(f);
-    *(struct folder **)call_state(c, sizeof(struct folder *)) = folder_ref(f);
+    ((struct folder_read *)call_state(c, sizeof(struct folder_read)))->folder = folder_ref(f);
     call_then(c, load);
-    return op_children(c);
+    return op_children_fetching(c);
 }
 
 coord_error folder_read_async(struct folder *f, int64_t deadline_ms, coord_done_callback *done,

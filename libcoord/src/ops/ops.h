@@ -5,6 +5,7 @@
 
 #include "libcoord/src/api/call.h"
 #include "libcoord/src/api/options.h"
+#include "libcoord/src/session/fetch_rule.h"
 
 /* READ_OF, WRITE_OF and EXECUTE_OF make a message that holds only `body`, as its `field`. It lasts
  * until the end of the block. */
@@ -70,6 +71,22 @@ coord_error op_stale(struct call *c, const Coord__V1__Read *read, call_take *tak
 coord_error op_put_ephemeral(struct call *c, struct slice content, const coord_write_options *o);
 /* Reads a node and all its children (children.c). */
 coord_error op_children(struct call *c);
+/* The same, but the server may leave out the contents above this size, unless it is 0. */
+coord_error op_children_up_to(struct call *c, uint32_t content_bytes_max);
+
+/* The state of op_children_fetching. */
+struct fetch {
+    size_t index; /* of the listing's node that is being fetched */
+    struct fetch_value wanted, got;
+    char *content;      /* owned; that of `got` */
+    struct buffer read; /* packed */
+    int64_t began_ns;
+    enum read_fate fate;
+};
+/* Has the result of op_children, but takes large contents from the stream of stale reads (fetch.c).
+ * c->state must begin with a zeroed struct fetch. */
+coord_error op_children_fetching(struct call *c);
+
 /* Validates session options (session.c). */
 coord_error session_options_check(const coord_session_options *o);
 /* Ends and frees c->session. */

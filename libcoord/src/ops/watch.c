@@ -3,6 +3,7 @@
 
 #include "libcoord/base/check.h"
 #include "libcoord/src/io/dispatch.h"
+#include "libcoord/src/ops/fetch.h"
 #include "libcoord/src/ops/folder.h"
 #include "libcoord/src/ops/ops.h"
 
@@ -47,6 +48,7 @@ coord_error watch_register(struct call *c, struct coord_watch *w, uint64_t from_
     m.subtree = (w->what & COORD_WATCH_SUBTREE) != 0;
     m.value = (w->what & COORD_WATCH_VALUE) != 0;
     m.folder = w->folder != NULL;
+    m.value_bytes_max = w->value_bytes_max;
     m.known_revision = from_revision;
     return call_watch(c, &m, take_any_stat);
 }
@@ -95,8 +97,10 @@ coord_error watch_opened(struct call *c, coord_error e)
     return e;
 }
 
+enum form { FORM_PLAIN, FORM_IN_FULL, FORM_FETCHING };
+
 static coord_error open_watch(struct call *c, coord_session *session, const char *path,
-                              const coord_watch_options *options, bool in_full,
+                              const coord_watch_options *options, enum form form,
                               coord_watch_callback *callback, void *context, int64_t deadline_ms)
 {
     options = options != NULL ? watch_options_or_default(options) : NULL;
@@ -106,7 +110,8 @@ static coord_error open_watch(struct call *c, coord_session *session, const char
     if (e != COORD_OK)
         return e;
     struct coord_watch *w = watch_new(c, options->what, callback, context);
-    w->in_full = in_full;
+    w->in_full = form != FORM_PLAIN;
+    w->value_bytes_max = form == FORM_FETCHING ? FETCH_INLINE_BYTES_MAX : 0;
     c->result.watch = w;
     call_then(c, watch_opened);
     if ((w->what & COORD_WATCH_PRESENT) != 0)
@@ -120,7 +125,7 @@ static coord_error open_plain(struct call *c, coord_session *session, const char
 {
     coord_watch_options o = COORD_WATCH_OPTIONS_INIT;
     o.what = what;
-    return open_watch(c, session, path, &o, false, callback, context, deadline_ms);
+    return open_watch(c, session, path, &o, FORM_PLAIN, callback, context, deadline_ms);
 }
 
 coord_error coord_watch_open(coord_session *session, const char *path, uint32_t what,
@@ -150,8 +155,8 @@ coord_error coord_watch_open_with(coord_session *session, const char *path,
     if (ret_watch == NULL)
         return fail_null("ret_watch");
     struct call c = {.ret = RETURNS(.stat = ret_stat, .watch = ret_watch)};
-    return call_run(&c,
-                    open_watch(&c, session, path, options, true, callback, context, deadline_ms));
+    return call_run(
+        &c, open_watch(&c, session, path, options, FORM_IN_FULL, callback, context, deadline_ms));
 }
 
 coord_error coord_watch_open_with_async(coord_session *session, const char *path,
@@ -160,7 +165,17 @@ coord_error coord_watch_open_with_async(coord_session *session, const char *path
                                         coord_done_callback *done, void *context)
 {
     struct call *c = call_new(done, context);
-    return call_run(c, open_watch(c, session, path, options, true, callback, context, deadline_ms));
+    return call_run(
+        c, open_watch(c, session, path, options, FORM_IN_FULL, callback, context, deadline_ms));
+}
+
+coord_error fetch_watch_async(coord_session *session, const char *path,
+                              const coord_watch_options *options, coord_watch_callback *callback,
+                              int64_t deadline_ms, coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    return call_run(
+        c, open_watch(c, session, path, options, FORM_FETCHING, callback, context, deadline_ms));
 }
 
 void coord_watch_close(coord_watch *w)

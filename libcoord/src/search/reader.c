@@ -113,7 +113,7 @@ static int64_t silence_due_ns(const struct read_link *l)
     if (l->server == NULL || !owes(l))
         return NEVER_NS;
     bool is_home = l == &l->server->search->reader.home;
-    int64_t home_ms = l->is_partial ? READER_PARTIAL_SILENCE_MS : READER_SILENCE_MS;
+    int64_t home_ms = l->is_partial || l->is_queued ? READER_PARTIAL_SILENCE_MS : READER_SILENCE_MS;
     int64_t half_ns = ms_to_ns(is_home ? home_ms : SEARCH_SILENCE_MS) / 2;
     return is_nudged(l) ? l->nudged_ns + half_ns + link_trip_ns(l) : silent_since_ns(l) + half_ns;
 }
@@ -317,6 +317,8 @@ void reader_heard(struct remote *r, struct reader_news news)
     struct read_link *l = link_to(r);
     if (news.touch == READER_IN_TOUCH) /* otherwise sessions must not take it for a forwarder */
         remote_heard(r, l->connection);
+    l->is_queued = news.answers_count == 0 && l->owed_count > 0 &&
+                   (l->is_queued || news.touch == READER_UNSAID);
     l->quiet_ns = r->search->now_ns;
     l->is_partial = false;
     l->owed_count -= news.answers_count < l->owed_count ? news.answers_count : l->owed_count;

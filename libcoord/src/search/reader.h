@@ -14,8 +14,9 @@
 enum {
     /* The home is left if it owes an answer and sends nothing for this long, plus a round trip. */
     READER_SILENCE_MS = 250,
-    /* The same in the middle of a reply. On a full line, TCP pauses for longer than the above, and
-     * to ask another server for the same bytes would fill the line further. */
+    /* The same in the middle of a reply, or while one waits for its turn. On a full line, TCP
+     * pauses for longer than the above, and to ask another server for the same bytes would fill the
+     * line further. */
     READER_PARTIAL_SILENCE_MS = 2000,
     /* The home may be out of touch for this long, so that an election moves no client. */
     READER_ADRIFT_MS = 1000,

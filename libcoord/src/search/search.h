@@ -120,6 +120,7 @@ struct read_link {
     int64_t nudged_ns;     /* when its silence last caused a nudge */
     int64_t doubt_ns;      /* 0 if it is in touch; else when it is asked about that again */
     bool is_partial;       /* a reply has arrived only in part */
+    bool is_queued;        /* the server has said that a large reply waits for its turn */
     bool is_adrift;        /* it was still out of touch then */
 };
 

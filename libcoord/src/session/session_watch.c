@@ -95,6 +95,7 @@ void client_watch_add(struct client_session *s, const struct client_event *event
     w->children = event->watch->children;
     w->value = event->watch->value;
     w->folder = event->watch->folder;
+    w->value_bytes_max = event->watch->value_bytes_max;
     if (event->watch->confirmation != NULL) {
         w->confirmed_term = event->watch->confirmation->term;
         w->confirmed_revision = event->watch->confirmation->revision;
@@ -170,6 +171,7 @@ static void ask(struct client_session *s, struct client_watch *w)
     m.children = w->children;
     m.value = w->value;
     m.folder = w->folder;
+    m.value_bytes_max = w->value_bytes_max;
     m.known_revision = w->seen;
     m.resumed = w->answered;
     confirmation.term = w->confirmed_term;

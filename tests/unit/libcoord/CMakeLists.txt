@@ -10,6 +10,7 @@ endforeach()
 
 coord_test(test_standby LIBS coord_session)
 coord_test(test_reader LIBS coord_session)
+coord_test(test_fetch_rule LIBS coord_session)
 coord_test(test_hedges LIBS coord_session)
 coord_test(test_lifecycle LIBS coord_session)
 coord_test(test_once LIBS coord_session)

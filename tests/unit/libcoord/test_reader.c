@@ -224,6 +224,21 @@ static void test_reader__a_pause_within_a_reply_may_last_longer(void)
     CU_ASSERT_NOT_EQUAL(home(), first);
 }
 
+static void test_reader__a_pause_before_a_queued_reply_may_last_longer(void)
+{
+    begin(1, ALL);
+    pass_ms(100, 10);
+    int first = home();
+    servers[first].is_frozen = true;
+    pass_ms(SETTLE_MS, 0);
+    read_once();
+    reader_heard(&servers[first].remote, (struct reader_news){.touch = READER_UNSAID});
+    pass_ms(READER_PARTIAL_SILENCE_MS - 5, 0);
+    CU_ASSERT_EQUAL(home(), first);
+    pass_ms(10, 0);
+    CU_ASSERT_NOT_EQUAL(home(), first);
+}
+
 static void test_reader__a_server_whose_answers_wait_for_their_turn_is_kept(void)
 {
     begin(1, ALL);
@@ -392,6 +407,7 @@ int main(int argc, char **argv)
         TEST(test_reader__servers_that_are_all_far_are_timed_once),
         TEST(test_reader__a_silent_server_is_left_after_250_ms),
         TEST(test_reader__a_pause_within_a_reply_may_last_longer),
+        TEST(test_reader__a_pause_before_a_queued_reply_may_last_longer),
         TEST(test_reader__a_server_whose_answers_wait_for_their_turn_is_kept),
         TEST(test_reader__a_pause_of_the_client_is_no_silence),
         TEST(test_reader__a_server_out_of_touch_is_left_until_it_is_back),

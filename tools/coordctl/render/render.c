@@ -236,6 +236,7 @@ static int render_sources(struct render *r, const struct source *sources, size_t
     int code = EXIT_REFUSED;
     r->target.source = paths_inside(a->operands_count > 0 ? a->operands[0] : sources[0].path);
     mirror_init(&r->mirror, sources, count, a->deadline_ms, signals_wake);
+    r->mirror.fetches = true;
     if (target_prepare(&r->target, &r->mirror.nodes, &why)) {
         r->mirror.revision = r->target.revision;
         code = follow(r);
