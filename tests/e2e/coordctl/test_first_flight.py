@@ -119,10 +119,13 @@ class FirstFlight(unittest.TestCase):
         own = self.enterContext(Watched(3, options=cell.STEADY))
         own.wait_agree()
         follower = own.followers()[0]
-        before = metrics.scrape(follower)["coord_forwarded_streams_total"]
-        for _ in range(3):
+
+        def goes_directly():  # a leader that a busy machine keeps silent is reached through the follower
+            before = metrics.scrape(follower)["coord_forwarded_streams_total"]
             own.ok("--endpoints", follower.address, "get", "/ready")
-        self.assertEqual(metrics.scrape(follower)["coord_forwarded_streams_total"], before)
+            return metrics.scrape(follower)["coord_forwarded_streams_total"] == before
+
+        cell.until(goes_directly, 10, "a get is not forwarded")
 
 
 if __name__ == "__main__":

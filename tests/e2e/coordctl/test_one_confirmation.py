@@ -73,7 +73,7 @@ class DistantMembers(unittest.TestCase):
         _, took_ms = self.play(*[("watch", "--once", "--template", str(template), "--render", str(out))] * REPEATS)
         self.assertEqual(out.read_text(), "v vv vv")
         cell.measured("a template's start with members 70 ms apart, ms", took_ms)
-        self.assertEqual(self.play(("export", "/app"))[0].count("\n"), len(PATHS))
+        self.assertEqual(self.play(*[("export", "/app")] * REPEATS)[0].count("\n"), len(PATHS))
         moved, took_ms = self.play(("mv", "/app", "/a"), ("mv", "/a", "/b"), ("mv", "/b", "/app"))
         self.assertIn("31 nodes", moved)
         cell.measured("mv of 31 nodes with members 70 ms apart, ms", took_ms)
