@@ -87,6 +87,13 @@ static ProtobufCBinaryData data_of(const struct node *node)
     return (ProtobufCBinaryData){.len = bytes.length, .data = (uint8_t *)bytes.data};
 }
 
+/* Leaves out a content above `bytes_max`, unless that is 0. */
+static ProtobufCBinaryData data_up_to(const struct node *node, uint32_t bytes_max)
+{
+    ProtobufCBinaryData data = data_of(node);
+    return bytes_max != 0 && data.len > bytes_max ? (ProtobufCBinaryData){0} : data;
+}
+
 static Coord__V1__Content *content_of(struct reading *r, const struct node *node, char *path)
 {
     coord__v1__content__init(&r->content);
@@ -104,6 +111,7 @@ static enum err read_get(struct reading *r, const Coord__V1__Get *get)
         return e;
     r->answer.body_case = COORD__V1__ANSWER__BODY_CONTENT;
     r->answer.content = content_of(r, node, get->path);
+    r->content.data = data_up_to(node, get->content_bytes_max);
     if (get->only_generation != 0 && get->only_generation != node->content_generation)
         r->content.data = (ProtobufCBinaryData){0};
     return ERR_OK;
@@ -188,13 +196,6 @@ static enum err read_list(struct reading *r, const Coord__V1__List *list)
     return ERR_OK;
 }
 
-static ProtobufCBinaryData listed_data(const Coord__V1__List *list, const struct node *node)
-{
-    ProtobufCBinaryData data = data_of(node);
-    bool is_left_out = list->content_bytes_max != 0 && data.len > list->content_bytes_max;
-    return is_left_out ? (ProtobufCBinaryData){0} : data;
-}
-
 static enum err read_children(struct reading *r, const Coord__V1__List *list)
 {
     const struct node *node;
@@ -212,13 +213,13 @@ static enum err read_children(struct reading *r, const Coord__V1__List *list)
     listing->children = take(r, node->children.count * sizeof(Coord__V1__Stat *));
     listing->contents = take(r, node->children.count * sizeof *listing->contents);
     size_t bytes = listing->node->data.len;
-    listing->node->data = listed_data(list, node);
+    listing->node->data = data_up_to(node, list->content_bytes_max);
     for (struct node *child = next_child(r, node, slice_of_string("")); child != NULL;
          child = next_child(r, node, node_name(child))) {
         Coord__V1__Stat *stat = take(r, sizeof *stat);
         node_stat(r->state, child, child_path(r, list->path, child), stat);
         listing->children[listing->n_children++] = stat;
-        listing->contents[listing->n_contents++] = listed_data(list, child);
+        listing->contents[listing->n_contents++] = data_up_to(child, list->content_bytes_max);
         bytes += coord__v1__stat__get_packed_size(stat) + stat->content_bytes;
         *r->state->work += 2; /* a refusal has no bytes to show for it */
         if (bytes > READ_CHILDREN_BYTES_MAX)

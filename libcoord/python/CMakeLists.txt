@@ -12,7 +12,7 @@ endif()
 set(site ${PROJECT_BINARY_DIR}/python)
 set(assemble ${PROJECT_SOURCE_DIR}/tools/wheel/wheels.py)
 file(GLOB sources CONFIGURE_DEPENDS coord/*.py coord/*.pyi coord/py.typed)
-file(GLOB headers ../include/coord/*.h ../src/ops/folder.h mailbox.h)
+file(GLOB headers ../include/coord/*.h ../src/ops/fetch.h ../src/ops/folder.h ../src/session/fetch_rule.h mailbox.h)
 add_custom_command(OUTPUT native.stamp BYPRODUCTS native.c
     COMMAND ${COORD_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/generate.py native.c
     COMMAND ${COORD_PYTHON} -B ${assemble} ${site}
@@ -28,7 +28,7 @@ add_library(coord_python MODULE ${CMAKE_CURRENT_BINARY_DIR}/native.c native.stam
 set_target_properties(coord_python PROPERTIES
     PREFIX "" OUTPUT_NAME _native SUFFIX .abi3.so LIBRARY_OUTPUT_DIRECTORY ${site}/coord)
 target_include_directories(coord_python SYSTEM PRIVATE ${python_include})
-target_include_directories(coord_python PRIVATE .)
+target_include_directories(coord_python PRIVATE . ${PROJECT_SOURCE_DIR})
 target_link_libraries(coord_python PRIVATE coord_mailbox coord)
 target_link_options(coord_python PRIVATE ${COORD_PLAIN_LINK})
 # Another libcoord in the process stays separate.

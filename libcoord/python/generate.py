@@ -1,4 +1,4 @@
-"""Writes the C source of coord._native, from libcoord's headers, folder.h and mailbox.h.
+"""Writes the C source of coord._native, from libcoord's headers, a few internal ones, and mailbox.h.
 
     generate.py FILE
 
@@ -16,9 +16,11 @@ import cffi
 HERE = pathlib.Path(__file__).resolve().parent
 HEADERS = ("coord.h", "command.h", "async.h", "acl.h", "admin.h", "keep.h", "keeper.h", "once.h", "past.h", "quota.h",
            "recipes.h", "zookeeper.h")
+INTERNAL_HEADERS = "session/fetch_rule.h", "ops/fetch.h", "ops/folder.h"
 LIMITS = "#define COORD_KEEP_MS_MAX ...\n#define COORD_NOTE_BYTES_MAX ...\n"
 # No thread of the library needs the GIL, so a short call keeps it. Getting it back could take 5 ms.
 PREAMBLE = """#include "mailbox.h"
+#include "../src/ops/fetch.h"
 #include "../src/ops/folder.h"
 #undef Py_BEGIN_ALLOW_THREADS
 #undef Py_END_ALLOW_THREADS
@@ -37,7 +39,7 @@ def declarations(header: str, used: set[str]) -> str:
 
 def main() -> None:
     header = "".join((HERE.parent / "include/coord" / name).read_text("utf-8") for name in HEADERS)
-    header += (HERE.parent / "src/ops/folder.h").read_text("utf-8")
+    header += "".join((HERE.parent / "src" / name).read_text("utf-8") for name in INTERNAL_HEADERS)
     header += re.sub(r"void (post_\w+)", r"static void (*const \1)",  # callbacks are passed, not called
                      (HERE / "mailbox.h").read_text("utf-8"))
     package = "".join(path.read_text("utf-8") for path in HERE.glob("coord/*.py"))

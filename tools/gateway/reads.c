@@ -10,6 +10,7 @@
 
 #include "libcoord/base/hash.h"
 #include "libcoord/src/api/cause.h"
+#include "libcoord/src/ops/fetch.h"
 #include "tools/gateway/folders.h"
 
 struct reading {
@@ -187,7 +188,8 @@ static coord_error start(struct cell_call *call, coord_session *session, int64_t
         return coord_leader_async(session, q->path, deadline_ms, calls_done, call);
     if (q->operation == OP_CHILDREN)
         return coord_children_get_async(session, q->path, deadline_ms, calls_done, call);
-    return coord_get_async(session, q->path, deadline_ms, calls_done, call);
+    return (q->wait_ms > 0 ? fetch_get_async : coord_get_async)(session, q->path, deadline_ms,
+                                                                calls_done, call);
 }
 
 static void finish(struct reading *g)

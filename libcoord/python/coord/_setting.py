@@ -6,7 +6,7 @@ from . import _background, errors
 from ._connection import Connection
 from ._feeds import Events, Queue
 from ._following import Followed, Follower
-from ._native import ffi, lib
+from ._native import lib
 from ._shared_value import Known, SharedValue
 from ._values import Event, bytes_of, c_text
 from ._waiting import mutex, process
@@ -46,7 +46,7 @@ class _ValueFollower(Follower[bytes | None]):
             return await self.connection.call(
                 _background.wait,
                 None,
-                lambda session, *rest: lib.coord_get_with_async(session, self.path, ffi.NULL, *rest),
+                lambda session, *rest: lib.fetch_get_async(session, self.path, *rest),
                 lambda result: bytes_of(result.content, result.length),
             )
         except errors.NoNode:

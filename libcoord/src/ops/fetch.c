@@ -92,17 +92,22 @@ char *fetch_content(coord_session *session, const char *path, struct fetch_value
     return call_run(&c, e) == COORD_OK ? content : NULL;
 }
 
-/* ---- a node and its children ---- */
+/* ---- a node, alone or with its children ---- */
 
-/* The nodes of a listing are numbered. Its children come first, and then its own node. */
+/* The nodes of a result are numbered. Its children come first, and then its own node. */
+static size_t own_index(const coord_result *r)
+{
+    return r->children != NULL ? r->children->count : 0;
+}
+
 static const coord_stat *stat_at(const coord_result *r, size_t index)
 {
-    return index < r->children->count ? &r->children->entries[index].stat : &r->stat;
+    return index < own_index(r) ? &r->children->entries[index].stat : &r->stat;
 }
 
 static bool lacks_content(const coord_result *r, size_t index)
 {
-    size_t length = index < r->children->count ? r->children->entries[index].length : r->length;
+    size_t length = index < own_index(r) ? r->children->entries[index].length : r->length;
     return length < stat_at(r, index)->content_bytes;
 }
 
@@ -110,7 +115,7 @@ static bool lacks_content(const coord_result *r, size_t index)
 static char *path_at(const struct call *c, size_t index)
 {
     const coord_children *all = c->result.children;
-    if (index == all->count)
+    if (index == own_index(&c->result))
         return check_strdup(c->path);
     const char *folder = strcmp(c->path, "/") == 0 ? "" : c->path, *name = all->entries[index].name;
     size_t bytes = strlen(folder) + strlen(name) + sizeof "/";
@@ -119,11 +124,11 @@ static char *path_at(const struct call *c, size_t index)
     return path;
 }
 
-/* Moves the fetched content into the listing. */
+/* Moves the fetched content into the result. */
 static void put_content(coord_result *r, struct fetch *f)
 {
     CHECK(f->got.generation == stat_at(r, f->index)->content_generation);
-    if (f->index < r->children->count) {
+    if (f->index < own_index(r)) {
         coord_child *child = &r->children->entries[f->index];
         free(unconst(child->content));
         child->content = f->content;
@@ -136,10 +141,11 @@ static void put_content(coord_result *r, struct fetch *f)
     f->content = NULL;
 }
 
-static coord_error list_whole(struct call *c)
+static coord_error read_whole(struct call *c)
 {
+    bool has_children = c->result.children != NULL;
     result_clear(&c->result);
-    return op_children(c);
+    return has_children ? op_children(c) : op_get(c, COORD_LEASE);
 }
 
 static coord_error fetch_next(struct call *c);
@@ -148,9 +154,9 @@ static coord_error fetched(struct call *c, coord_error e)
 {
     struct fetch *f = c->state;
     if (f->content == NULL)
-        return e != COORD_OK ? e : list_whole(c);
+        return e != COORD_OK ? e : read_whole(c);
     put_content(&c->result, f);
-    c->result.revision = c->result.children->revision;
+    c->result.revision = f->revision;
     return fetch_next(c);
 }
 
@@ -158,9 +164,9 @@ static coord_error fetch_next(struct call *c)
 {
     struct fetch *f = c->state;
     const coord_result *r = &c->result;
-    while (f->index <= r->children->count && !lacks_content(r, f->index))
+    while (f->index <= own_index(r) && !lacks_content(r, f->index))
         f->index++;
-    if (f->index > r->children->count)
+    if (f->index > own_index(r))
         return COORD_OK;
     const coord_stat *stat = stat_at(r, f->index);
     char *path = path_at(c, f->index);
@@ -171,19 +177,43 @@ static coord_error fetch_next(struct call *c)
     return e;
 }
 
-static coord_error listed(struct call *c, coord_error e)
+static coord_error leader_answered(struct call *c, coord_error e)
 {
     size_t count = 0;
     if (e != COORD_OK)
         return e;
-    for (size_t i = 0; i <= c->result.children->count; i++)
+    ((struct fetch *)c->state)->revision = c->result.revision;
+    for (size_t i = 0; i <= own_index(&c->result); i++)
         count += lacks_content(&c->result, i);
-    return count <= FETCH_VALUES_MAX ? fetch_next(c) : list_whole(c);
+    return count <= FETCH_VALUES_MAX ? fetch_next(c) : read_whole(c);
 }
 
 /* The members of a Byzantine cell have no such stream. */
+static uint32_t inline_bytes_max(const struct call *c)
+{
+    return client_is_byzantine(c->client) ? 0 : FETCH_INLINE_BYTES_MAX;
+}
+
 coord_error op_children_fetching(struct call *c)
 {
-    call_then(c, listed);
-    return op_children_up_to(c, client_is_byzantine(c->client) ? 0 : FETCH_INLINE_BYTES_MAX);
+    call_then(c, leader_answered);
+    return op_children_up_to(c, inline_bytes_max(c));
+}
+
+static coord_error op_get_fetching(struct call *c)
+{
+    Coord__V1__Get get = COORD__V1__GET__INIT;
+    get.path = c->path;
+    get.content_bytes_max = inline_bytes_max(c);
+    (void)call_state(c, sizeof(struct fetch));
+    call_then(c, leader_answered);
+    return call_read(c, READ_OF(GET, get, &get), take_content);
+}
+
+coord_error fetch_get_async(coord_session *session, const char *path, int64_t deadline_ms,
+                            coord_done_callback *done, void *context)
+{
+    struct call *c = call_new(done, context);
+    coord_error e = call_begin_path(c, session, path, deadline_ms);
+    return call_run(c, e != COORD_OK ? e : op_get_fetching(c));
 }

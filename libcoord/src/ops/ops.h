@@ -76,7 +76,8 @@ coord_error op_children_up_to(struct call *c, uint32_t content_bytes_max);
 
 /* The state of op_children_fetching. */
 struct fetch {
-    size_t index; /* of the listing's node that is being fetched */
+    uint64_t revision; /* of the leader's answer */
+    size_t index;      /* of its node that is being fetched */
     struct fetch_value wanted, got;
     char *content;      /* owned; that of `got` */
     struct buffer read; /* packed */

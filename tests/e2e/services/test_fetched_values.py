@@ -53,6 +53,15 @@ class Case(unittest.TestCase):
         poller = stack.enter_context(views.Poller(stack.enter_context(gateways.Gateway(self.own)), "/f"))
         return lambda: [child["content"] for child in poller.children.values()]
 
+    def setting(self, stack):
+        follower = stack.enter_context(coord.Cell(self.given.address, ttl=60))
+        settings = [follower.follow(path) for path in ("/f/a", "/f/b")]
+        return lambda: [setting.value.decode() for setting in settings]
+
+    def long_poll(self, stack):
+        gateway = stack.enter_context(gateways.Gateway(self.own))
+        return lambda: [gateway.ask("GET", f"/v1/nodes/f/{name}?wait_ms=1").body.decode() for name in "ab"]
+
     def rendered_file(self, stack):
         template, file = pathlib.Path(self.own.top, "template"), pathlib.Path(self.own.top, "file")
         template.write_text("{{/f/a}} {{/f/b}}")
@@ -72,7 +81,15 @@ class Healthy(Case):
         return [metrics.scrape(server)[READS] for server in (self.given, self.own.leader())]
 
     def test_each_kind_of_follower_asks_its_own_server(self):
-        for kind, leader_reads in (self.keeper, 1), (self.python, 1), (self.gateway, 2), (self.rendered_file, 1):
+        kinds = {
+            self.keeper: 1,
+            self.python: 1,
+            self.setting: 2,
+            self.gateway: 2,
+            self.long_poll: 2,
+            self.rendered_file: 1,
+        }
+        for kind, leader_reads in kinds.items():
             with self.subTest(kind.__name__), contextlib.ExitStack() as stack:
                 follower = kind(stack)
 
@@ -86,7 +103,8 @@ class Healthy(Case):
 
     def test_they_ask_the_leader_if_that_server_is_frozen(self):
         stack = self.enterContext(contextlib.ExitStack())
-        followers = [kind(stack) for kind in (self.keeper, self.python, self.gateway, self.rendered_file)]
+        kinds = self.keeper, self.python, self.setting, self.gateway, self.long_poll, self.rendered_file
+        followers = [kind(stack) for kind in kinds]
         for freeze in lambda: None, self.given.pause:
             freeze()
             value = self.write()
