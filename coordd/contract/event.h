@@ -74,7 +74,8 @@ struct replica_event {
     /* Of TIME: clients' input of this last span may be unread. No session expires for lack of it.
      */
     int64_t unread_ns;
-    uint32_t peer; /* member id */
+    bool is_line_fast; /* large messages have lately reached near clients quickly */
+    uint32_t peer;     /* member id */
     enum replica_link link;
     uint64_t sequence;
     uint64_t token;

@@ -152,7 +152,7 @@ static struct watch *add(struct service *sv, struct client_stream *s, const Coor
     w->value = asked->value;
     /* The members of a Byzantine cell must send the same events, whatever their versions are. */
     w->folder = asked->folder && asked->subtree && sv->link_host == NULL;
-    w->value_bytes_max = sv->link_host == NULL ? asked->value_bytes_max : 0;
+    w->value_bytes_max = asked->value_bytes_max;
     w->resumed = asked->resumed;
     w->watched = watched_of(sv, w, slice_of_string(asked->path));
     list_append(w->watched->missed, &w->place);
@@ -293,9 +293,15 @@ bool watches_touches(const struct watch *w, struct slice top)
 }
 
 /* The client learns from the Stat which value it must fetch. */
-static bool is_fetched(const struct watch *w, const struct state_event *change, struct slice value)
+static bool leaves_out(struct service *sv, const struct watch *w, const struct state_event *change,
+                       struct slice value)
 {
-    return w->value_bytes_max != 0 && value.length > w->value_bytes_max && change->stat.length > 0;
+    if (w->value_bytes_max == 0 || value.length <= w->value_bytes_max || change->stat.length == 0)
+        return false;
+    if (fleet_must_fetch(sv, w->stream))
+        return true;
+    fleet_note_served(sv, w->stream);
+    return false;
 }
 
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
@@ -315,7 +321,7 @@ void watches_send(struct service *sv, struct client_stream *s, const struct watc
         (kind == COORD__V1__EVENT__KIND__CREATED || kind == COORD__V1__EVENT__KIND__CONTENT) &&
         state_content(sv->state, path, &content, &generation) && generation == change->revision &&
         !state_history_superseded(sv->state, change->revision, change->index) &&
-        !is_fetched(w, change, content))
+        !leaves_out(sv, w, change, content))
         event.value = content;
     if (w->folder && kind != COORD__V1__EVENT__KIND__RESYNC &&
         !folder_events_complete(sv, w, name_of(w->watched), &event) && !w->value)

@@ -181,9 +181,7 @@ static void check_content(struct client *c, const struct watch *w, const Coord__
     bool carries = w->value && (event->kind == COORD__V1__EVENT__KIND__CREATED ||
                                 event->kind == COORD__V1__EVENT__KIND__CONTENT);
     if (carries && event->stat != NULL && w->value_bytes_max != 0 &&
-        v->content_length > w->value_bytes_max) {
-        if (event->value.len > 0)
-            wrong(c, w, event, "has a value above its limit");
+        v->content_length > w->value_bytes_max && event->value.len == 0) {
         follower_fetch(c, m->paths[path].text, event->stat, event->revision);
     } else if (event->value.len == 0) {
         if (carries && v->content_length > 0 && now->alive &&

@@ -9,10 +9,12 @@ enum {
     ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
     /* The least delay of the wake-ups that repeat a look or a check for the waiters' answers. */
     LOOK_MS = 2,
-    LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
-    SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
-    FIRST_ACKS_MIN = 3,       /* other traffic may have delayed a single one */
-    FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
+    LOOK_NS_PER_TURN = 10000,   /* the pause after a look, per turn: ten times its system call */
+    SAMPLE_MS = 10,             /* a shorter sample would measure bursts of acknowledgements */
+    FIRST_ACKS_MIN = 3,         /* other traffic may have delayed a single one */
+    FAST_BYTES_MIN = 60 * 1024, /* a smaller turn may end quickly on a slow line */
+    FAST_ROUND_TRIP_MS_MAX = 20,
+    FORGET_MS = 250, /* the measurements are discarded after this long without a look */
 };
 
 static void forget_line(struct turns *t, int64_t now_ns)
@@ -305,8 +307,17 @@ static void count_line_time(struct turns *t, struct turn *turn, int64_t now_ns)
 {
     turn->line_ns += ns_max(now_ns - ns_max(t->looked_ns, turn->began_ns), 0);
     if (turn->is_shared && turn->line_ns > ms_to_ns(TURN_JAM_MS) &&
-        t->waiting_count > TURNS_COUNT_MIN)
+        t->waiting_count > TURNS_COUNT_MIN) {
         t->jammed_ns = now_ns;
+        t->fast_until_ns = 0;
+    }
+}
+
+static bool shows_a_fast_line(const struct turn *turn, const struct turn_report *r)
+{
+    return r->is_done && r->delivered_bytes >= turn->began_bytes + FAST_BYTES_MIN &&
+           r->at_ns - turn->began_ns <= ms_to_ns(TURN_HORIZON_MS) &&
+           r->round_trip_ns <= ms_to_ns(FAST_ROUND_TRIP_MS_MAX);
 }
 
 static void look(struct turns *t, int64_t now_ns)
@@ -326,6 +337,8 @@ static void look(struct turns *t, int64_t now_ns)
         if (uses_line(turn, &r))
             t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS)) * weight_of(turn);
         t->is_probing &= turn->is_shared && !r.is_done;
+        if (shows_a_fast_line(turn, &r))
+            t->fast_until_ns = now_ns + ms_to_ns(TURN_LATE_MS);
         if (!r.is_done && r.in_flight_bytes > 0)
             count_line_time(t, turn, now_ns);
         discharge(t, turn);
@@ -392,6 +405,11 @@ bool turns_dismisses(const struct turns *t, const struct turn *turn)
     return turn->is_shared && is_jammed(t);
 }
 
+bool turns_are_fast(const struct turns *t, int64_t now_ns)
+{
+    return now_ns < t->fast_until_ns;
+}
+
 struct turn *turns_next(struct turns *t, int64_t now_ns)
 {
     if (t->waiting_count == 0)
@@ -431,7 +449,7 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
     turn->line_ns = 0;
     t->is_probing &= turn->is_shared;
     turn->began_ns = turn->moved_ns = r.at_ns;
-    turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
+    turn->began_bytes = turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
     list_append(&t->running, &turn->running);
     t->running_count++;
     charge(t, turn);

@@ -87,6 +87,7 @@ struct turn {
     struct list waiting, running; /* links in those lists of struct turns; see `is_asked` */
     uint64_t *counted_bytes;      /* borrowed; see turn_init */
     uint64_t bytes, delivered_bytes;
+    uint64_t began_bytes; /* delivered_bytes when the turn began */
     int64_t horizon_ns, began_ns, moved_ns;
     struct list in_rank; /* in turns.waiting_by_rank while it waits, unless `is_asked` */
     enum turn_rank rank, running_rank; /* the ranks of its next and its running turn */
@@ -137,6 +138,7 @@ struct turns {
     uint64_t last_bytes_s;     /* the throughput of the last period that was measured */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     int64_t jammed_ns;         /* when a look last found a jam; or 0 */
+    int64_t fast_until_ns;     /* see turns_are_fast */
     bool is_probing;           /* only shared turns have begun, and none has ended */
     uint64_t largest_bytes;    /* the size of the largest turn at the last look */
     uint32_t count_max;
@@ -163,6 +165,10 @@ void turns_withdraw(struct turns *t, struct turn *turn);
 void turns_leave(struct turns *t, struct turn *turn);
 /* Returns when to call turns_next again, or NEVER_NS if no stream waits. */
 int64_t turns_wake_at_ns(const struct turns *t);
+
+/* Returns whether a large turn to a near client was lately seen to end within TURN_HORIZON_MS. Such
+ * a line has room for the transfers of several servers. */
+bool turns_are_fast(const struct turns *t, int64_t now_ns);
 
 /* Ends the process unless TU1 and TU3 hold. For tests: it visits every turn. */
 void turns_check(const struct turns *t);

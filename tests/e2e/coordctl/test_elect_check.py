@@ -95,7 +95,7 @@ class ElectCheck(health.Case):
             self.assertIsNone(self.cell.lock(PATH))
 
     def test_a_job_that_was_told_to_end_keeps_its_time(self):
-        script = "trap 'touch stopping; sleep 1; exit 3' TERM; echo >up; sleep 1000 & wait"
+        script = "trap 'touch stopping; sleep 1; exit 3' TERM; echo >up; while :; do sleep 0.1; done"
         leader = self.elect(*QUICK, "--start-period", "0s", "--check", "test ! -e stopping", "--", "sh", "-c", script)
         self.lines("up")
         leader.signal(signal.SIGTERM)

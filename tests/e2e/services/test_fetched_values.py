@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Programs that follow a large value get it from their own server, or else from the leader."""
+"""In a fleet, programs that follow a large value get it from their own server, or else from the leader."""
 
 import concurrent.futures
 import contextlib
@@ -14,6 +14,7 @@ from support import cell, cuts, gateways, metrics, package, views
 import coord
 
 READS = 'coord_requests_total{kind="read"}'
+FLEET_COUNT = 12
 
 
 def large(number):
@@ -27,10 +28,22 @@ class Case(unittest.TestCase):
         self.own, self.given, self.numbers = own, own.followers()[0], itertools.count(1)
         self.writer = self.enterContext(coord.connect(own.endpoints, ttl=60, timeout=cell.deadline(30)))
         own.ok(input=f"put -p /f/a {large(0)}\nput /f/b {large(0)}\n")
+        own.ok("put", "/fleet", "0")
+        self.fleet = [
+            self.enterContext(coord.Cell(own.leader().address, ttl=60)).follow("/fleet") for _ in range(FLEET_COUNT)
+        ]
         environment = {**package.environment(own), "COORD_ENDPOINTS": self.given.address}
         self.enterContext(mock.patch.object(own, "environment", lambda: environment))
 
-    def write(self):
+    def serve_fleet(self):
+        """For a moment, the leader then lets further followers fetch their values."""
+        value = (large(next(self.numbers)) * 3).encode()
+        self.writer.set("/fleet", value)
+        cell.until(lambda: all(setting.value == value for setting in self.fleet), 30, "the fleet has its value")
+
+    def write(self, in_fleet=True):
+        if in_fleet:
+            self.serve_fleet()
         value = large(next(self.numbers))
         with self.writer.transaction() as txn:
             txn.set("/f/a", value)
@@ -94,12 +107,23 @@ class Healthy(Case):
                 follower = kind(stack)
 
                 def spares_the_leader():  # on a busy machine, a server can seem silent
+                    self.serve_fleet()
                     before = self.reads()
-                    self.shows(follower, self.write())
+                    self.shows(follower, self.write(in_fleet=False))
                     given, leader = (now - then for now, then in zip(self.reads(), before))
                     return given >= 2 and leader <= leader_reads
 
                 cell.until(spares_the_leader, 30, "its server sends both values")
+
+    def test_a_few_followers_get_their_values_from_the_leader(self):
+        stack = self.enterContext(contextlib.ExitStack())
+        followers = [kind(stack) for kind in (self.keeper, self.python, self.gateway, self.rendered_file)]
+        before = self.reads()[0]
+        for _ in range(12):
+            value = self.write(in_fleet=False)
+            for follower in followers:
+                self.shows(follower, value)
+        self.assertEqual(self.reads()[0], before)
 
     def test_they_ask_the_leader_if_that_server_is_frozen(self):
         stack = self.enterContext(contextlib.ExitStack())
@@ -120,8 +144,9 @@ class Healthy(Case):
             self.shows(follower, value)
 
         def write_on():
+            turns = itertools.count()
             while not ends.is_set():
-                last = self.write()
+                last = self.write(in_fleet=next(turns) % 50 == 0)
             return last
 
         seen = [[value] for _ in followers]
@@ -147,6 +172,7 @@ class Healthy(Case):
         follower, folder = self.python(stack), pathlib.Path(self.own.top, "folder")
         stack.enter_context(self.own.begin("watch", "-r", "--render", str(folder), "/f")).line()
         names, value = "abcdefghijkl", large(7)
+        self.serve_fleet()
         with self.writer.transaction() as txn:
             for name in names:
                 txn.set(f"/f/{name}", value)

@@ -319,6 +319,23 @@ static void test_turns__a_busy_client_or_a_lone_one_causes_no_jam(void)
     }
 }
 
+static void test_turns__only_a_large_and_quick_turn_to_a_near_client_shows_a_fast_line(void)
+{
+    enum { QUICK, SLOW, DISTANT, BROKEN_OFF, CASES };
+    for (int kind = QUICK; kind < CASES; kind++) {
+        begin(false);
+        acknowledge(1, PACKET_BYTES, PACKET_BYTES);
+        pass_ms(kind == SLOW ? TURN_HORIZON_MS + 10 : TURN_HORIZON_MS - 10);
+        CU_ASSERT_FALSE(turns_are_fast(&turns, now_ns));
+        acknowledge(1, kind == BROKEN_OFF ? PACKET_BYTES : BYTES, 0);
+        reports[0].round_trip_ns = ms_to_ns(kind == DISTANT ? 30 : 1);
+        reports[0].is_done = true;
+        pass_ms(1);
+        CU_ASSERT_EQUAL(turns_are_fast(&turns, now_ns), kind == QUICK);
+        CU_ASSERT_FALSE(turns_are_fast(&turns, now_ns + ms_to_ns(TURN_LATE_MS)));
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -338,6 +355,7 @@ int main(int argc, char **argv)
         TEST(test_turns__a_shared_turn_runs_alone_until_it_has_ended),
         TEST(test_turns__a_slow_shared_turn_dismisses_the_shared_waiters),
         TEST(test_turns__a_busy_client_or_a_lone_one_causes_no_jam),
+        TEST(test_turns__only_a_large_and_quick_turn_to_a_near_client_shows_a_fast_line),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);
