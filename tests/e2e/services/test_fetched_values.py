@@ -29,9 +29,10 @@ class Case(unittest.TestCase):
         self.writer = self.enterContext(coord.connect(own.endpoints, ttl=60, timeout=cell.deadline(30)))
         own.ok(input=f"put -p /f/a {large(0)}\nput /f/b {large(0)}\n")
         own.ok("put", "/fleet", "0")
-        self.fleet = [
-            self.enterContext(coord.Cell(own.leader().address, ttl=60)).follow("/fleet") for _ in range(FLEET_COUNT)
-        ]
+        # Without a proxy the fleet would use the UNIX socket, which shows nothing about the leader's line.
+        port = self.enterContext(cuts.Network()).proxy(own.leader().port, lambda: -1)
+        cells = [self.enterContext(coord.Cell(f"127.0.0.1:{port}", ttl=60)) for _ in range(FLEET_COUNT)]
+        self.fleet = [member.follow("/fleet") for member in cells]
         environment = {**package.environment(own), "COORD_ENDPOINTS": self.given.address}
         self.enterContext(mock.patch.object(own, "environment", lambda: environment))
 
