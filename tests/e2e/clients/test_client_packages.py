@@ -137,6 +137,7 @@ class JavaScript(Page):
 class Java(Page):
     PAGE = "use/java.md"
 
+    @cell.full_only
     def test_the_jar_installs_and_the_examples_run(self):
         self.shows("Java", "java", "java/Lock.java")
         self.shows("Lead", "java", "java/Lead.java")

@@ -57,6 +57,7 @@ class Go(Client, unittest.TestCase):
             said += clients.succeed(apidiff, "-m", *words, self.top / "old.api", module, cwd=folder, seconds=400, PATH=path)
         return [line for line in said.splitlines() if not line.startswith("Ignoring internal package")]
 
+    @cell.full_only
     def test_its_declarations_are_kept(self):
         self.assertEqual(self.breaks(self.new), [])
         before, now = ((library / "go.mod").read_text().split() for library in (self.old, self.new))
