@@ -298,9 +298,9 @@ static bool leaves_out(struct service *sv, const struct watch *w, const struct s
 {
     if (w->value_bytes_max == 0 || value.length <= w->value_bytes_max || change->stat.length == 0)
         return false;
-    if (fleet_must_fetch(sv, w->stream))
+    if (fanout_must_fetch(sv, w->stream))
         return true;
-    fleet_note_served(sv, w->stream);
+    fanout_note_served(sv, w->stream);
     return false;
 }
 
