@@ -121,15 +121,30 @@ static inline void *place_of(struct arena *a, const ProtobufCFieldDescriptor *fi
         if (*(uint32_t *)quantifier != 0)
             return NULL;
         *(uint32_t *)quantifier = field->id;
+    } else if (field->type == PROTOBUF_C_TYPE_MESSAGE && *(void **)member != NULL) {
+        return NULL; /* protobuf-c merges the two */
     }
     return member;
+}
+
+/* Returns the field with this number, or NULL. It is nearly always `last` or soon behind it. */
+static inline const ProtobufCFieldDescriptor *field_of(const ProtobufCMessageDescriptor *type,
+                                                       const ProtobufCFieldDescriptor *last,
+                                                       uint64_t id)
+{
+    const ProtobufCFieldDescriptor *end = type->fields + type->n_fields;
+
+    for (const ProtobufCFieldDescriptor *f = last->id <= id ? last : type->fields; f < end; f++)
+        if (f->id == id)
+            return f;
+    return NULL;
 }
 
 static void *take_message(struct arena *a, const ProtobufCMessageDescriptor *type, struct input in,
                           unsigned depth)
 {
     void *message = depth < DEPTH_MAX ? arena_try(a, type->sizeof_message) : NULL;
-    unsigned next = 0; /* the first field that may follow */
+    const ProtobufCFieldDescriptor *field = type->fields;
 
     if (message == NULL || type->message_init == NULL)
         return NULL;
@@ -139,14 +154,10 @@ static void *take_message(struct arena *a, const ProtobufCMessageDescriptor *typ
         uint64_t tag;
         bool taken = false;
 
-        if (!take_varint(&in, TAG_BYTES_MAX, &tag))
+        if (type->n_fields == 0 || !take_varint(&in, TAG_BYTES_MAX, &tag))
             return NULL;
-        while (next < type->n_fields && type->fields[next].id != tag >> 3)
-            next++;
-        if (next == type->n_fields)
-            return NULL;
-        const ProtobufCFieldDescriptor *field = &type->fields[next];
-        void *member = place_of(a, field, message);
+        field = field_of(type, field, tag >> 3);
+        void *member = field != NULL ? place_of(a, field, message) : NULL;
         if (member == NULL)
             return NULL;
         if ((tag & 7) == PROTOBUF_C_WIRE_TYPE_VARINT)
@@ -157,7 +168,6 @@ static void *take_message(struct arena *a, const ProtobufCMessageDescriptor *typ
             taken = field->type == PROTOBUF_C_TYPE_FIXED64 && take_fixed64(&in, member);
         if (!taken)
             return NULL;
-        next += field->label != PROTOBUF_C_LABEL_REPEATED;
     }
     return message;
 }

@@ -1,8 +1,8 @@
-/* unpack.h - faster unpacking of the messages that protobuf-c packs.
+/* unpack.h - faster unpacking of the messages that Coord's own programs send.
  *
- * protobuf-c reads a message twice and searches its descriptor for every field. Its own output has
- * the fields in order and each only once, so one pass is enough. All other input goes to
- * protobuf-c, which alone decides what is malformed. */
+ * protobuf-c reads a message twice and searches its descriptor for every field. One pass is enough
+ * unless a message field or a oneof occurs twice. All unusual input goes to protobuf-c, which alone
+ * decides what is malformed. */
 #ifndef COORD_BASE_UNPACK_H
 #define COORD_BASE_UNPACK_H
 

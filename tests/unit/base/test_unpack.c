@@ -100,6 +100,8 @@ static void compare_drawn(const ProtobufCMessageDescriptor *type)
     for (int round = 0; round < ROUNDS; round++) {
         buffer_clear(&b);
         draw_message(&p, type, &b);
+        if (prng_chance(&p, 1, 4)) /* two joined messages */
+            draw_message(&p, type, &b);
         taken += compare(&a, type, buffer_slice(&b));
         for (int i = 0; b.length > 0 && i < DAMAGES; i++) {
             size_t length = i == 0 ? prng_between(&p, 1, b.length) : b.length;
@@ -120,6 +122,9 @@ static void compare_drawn(const ProtobufCMessageDescriptor *type)
 static void test_unpack__agrees_with_protobuf_c(void)
 {
     compare_drawn(reply);
+    compare_drawn(&coord__v1__stale_reply__descriptor);
+    compare_drawn(&coord__v1__stale_request__descriptor);
+    compare_drawn(&coord__v1__stale_read__descriptor);
     compare_drawn(&coord__v1__answer__descriptor);
     compare_drawn(&coord__v1__batch__descriptor);
     compare_drawn(&coord__v1__session_request__descriptor);
@@ -131,6 +136,17 @@ static void test_unpack__agrees_with_protobuf_c(void)
     compare_drawn(&coord__v1__message__descriptor);
     compare_drawn(&coord__v1__bft__message__descriptor);
     compare_drawn(&coord__v1__bft__inputs__descriptor);
+}
+
+/* A server writes the scalars of a StaleReply before its items, and joins several replies. */
+static void test_unpack__joined_stale_replies_take_one_pass(void)
+{
+    static const uint8_t bytes[] = {16, 1, 24, 1, 10, 4, 10, 2, 8, 7, 24, 2, 10, 4, 10, 2, 8, 8};
+    struct arena a;
+
+    arena_init(&a, ARENA_BYTES);
+    CU_ASSERT_TRUE(compare(&a, &coord__v1__stale_reply__descriptor, slice_of(bytes, sizeof bytes)));
+    arena_release(&a);
 }
 
 static void test_unpack__a_full_arena_gives_null(void)
@@ -157,6 +173,7 @@ int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
         TEST(test_unpack__agrees_with_protobuf_c),
+        TEST(test_unpack__joined_stale_replies_take_one_pass),
         TEST(test_unpack__a_full_arena_gives_null),
     };
 
