@@ -6,6 +6,7 @@
 #include "libcoord/src/io/read_stream.h"
 
 #include "libcoord/base/check.h"
+#include "libcoord/base/prefetch.h"
 #include "libcoord/base/unpack.h"
 #include "libcoord/base/varint.h"
 #include "libcoord/src/inner.h"
@@ -15,6 +16,7 @@ enum {
     READ_BYTES_MAX = 4096,        /* a larger read is unserved */
     BATCH_BYTES_MAX = 64 * 1024,  /* reads that wait to be sent are joined up to this size */
     ARENA_KEPT_BYTES = 64 * 1024, /* between two replies */
+    SMALL_REPLY_BYTES = 512,
     /* The tags of coord.v1.StaleRequest and coord.v1.StaleRead. */
     TAG_READS = 1 << 3 | 2,
     TAG_ECHO = 2 << 3,
@@ -188,10 +190,18 @@ static void give_up(struct conn *c, const struct stream *stream, bool is_old)
     search_leave(c->client);
 }
 
+/* With hundreds of clients, each reply finds its own outside the CPU's cache. */
+static void prefetch_client(const struct coord_client *client)
+{
+    prefetch_bytes(&client->epoch, offsetof(struct coord_client, ended_beats_counts) -
+                                       offsetof(struct coord_client, epoch));
+}
+
 static void on_message(void *owner, struct stream *stream, struct slice bytes)
 {
     struct conn *c = owner;
     struct coord_client *client = c->client;
+    prefetch_client(client);
     const Coord__V1__StaleReply *reply =
         unpack_message(&client->reads.arena, &coord__v1__stale_reply__descriptor, bytes);
     if (reply != NULL && reply->epoch > atomic_load(&client->epoch))
@@ -200,7 +210,10 @@ static void on_message(void *owner, struct stream *stream, struct slice bytes)
         take_reply(c, stream, reply);
     else
         give_up(c, stream, false);
-    arena_reset(&client->reads.arena);
+    if (bytes.length <= SMALL_REPLY_BYTES)
+        arena_release(&client->reads.arena); /* the next client's reply finds that memory cached */
+    else
+        arena_reset(&client->reads.arena);
 }
 
 /* The reads become calls, which find out and report what is wrong with the server. */

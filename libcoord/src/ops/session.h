@@ -6,5 +6,7 @@
 
 /* The lease that the cell has granted. It can be shorter than the one that was asked for. */
 uint32_t session_granted_ttl_ms(coord_session *s);
+/* True in COORD_SESSION_EXPIRED. It reads no clock, unlike coord_session_state_now. */
+bool session_has_expired(coord_session *s);
 
 #endif

@@ -6,6 +6,7 @@
 #include "libcoord/base/check.h"
 #include "libcoord/base/narrow.h"
 #include "libcoord/src/ops/ops.h"
+#include "libcoord/src/ops/session.h"
 
 enum {
     REPEAT_MS = 500, /* for this long, a round that failed at once is repeated */
@@ -49,7 +50,7 @@ static coord_error asked(struct call *c, coord_error e)
 
 static coord_error check_session(const struct call *c)
 {
-    if (c->session != NULL && coord_session_state_now(c->session) == COORD_SESSION_EXPIRED)
+    if (c->session != NULL && session_has_expired(c->session))
         return fail(COORD_ERR_EXPIRED, "the session expired");
     return COORD_OK;
 }
