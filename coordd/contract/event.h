@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "coordd/contract/entry.h"
+#include "coordd/contract/line.h"
 #include "libcoord/base/bytes.h"
 
 enum replica_event_kind {
@@ -74,8 +75,8 @@ struct replica_event {
     /* Of TIME: clients' input of this last span may be unread. No session expires for lack of it.
      */
     int64_t unread_ns;
-    bool is_line_fast; /* large messages have lately reached near clients quickly */
-    uint32_t peer;     /* member id */
+    enum line_speed line;
+    uint32_t peer; /* member id */
     enum replica_link link;
     uint64_t sequence;
     uint64_t token;

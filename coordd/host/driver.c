@@ -233,7 +233,7 @@ void driver_take_event(void *driver, struct replica_event *event)
     event->now_ns = clock_now_ns();
     event->lead_ns = clock_lead_ns();
     event->wall_ms = clock_wall_ms();
-    event->is_line_fast = port_is_line_fast(d->port, event->now_ns);
+    event->line = port_line_speed(d->port, event->now_ns);
     d->engine->step(d->engine, event, &d->effects);
     d->wake_at_ns = d->effects.wake_at_ns;
     struct replica_view view;

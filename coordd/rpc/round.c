@@ -189,9 +189,9 @@ int64_t port_woke_ns(const struct port *port)
     return port->woke_ns;
 }
 
-bool port_is_line_fast(const struct port *port, int64_t now_ns)
+enum line_speed port_line_speed(const struct port *port, int64_t now_ns)
 {
-    return turns_are_fast(&port->turns, now_ns);
+    return turns_line_speed(&port->turns, now_ns);
 }
 
 int64_t port_unread_ns(const struct port *port, int64_t now_ns)

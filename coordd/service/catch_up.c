@@ -227,6 +227,7 @@ void catch_up_stream(struct service *sv, struct client_stream *s)
 {
     struct behind behind;
 
+    s->awaits_line = false;
     if (s->missed_count == 0)
         return;
     behind_init(&behind, sv, s);
@@ -255,7 +256,7 @@ void catch_up_due(struct service *sv, struct client_stream *s)
     }
     if (!budget_left(&sv->budget))
         return;
-    if (!s->lagging)
+    if (!s->lagging && !(s->awaits_line && fanout_holds(sv, s)))
         catch_up_stream(sv, s);
     if (s->missed_count > 0)
         return;

@@ -80,8 +80,8 @@ static struct deferred *defer(struct service *sv, struct client_stream *s, enum 
     return p;
 }
 
-void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kind kind,
-                  uint64_t wait_slot, uint64_t wait_round, struct slice bytes)
+struct deferred *deferred_add(struct service *sv, struct client_stream *s, enum deferred_kind kind,
+                              uint64_t wait_slot, uint64_t wait_round, struct slice bytes)
 {
     struct deferred *p = defer(sv, s, kind, bytes);
 
@@ -91,6 +91,7 @@ void deferred_add(struct service *sv, struct client_stream *s, enum deferred_kin
     /* Not a message: what it says may be what the blocked write waits for. */
     p->wait_blocked = s->blocked_count > 0 && kind != DEFERRED_MESSAGE ? s->blocked_last : 0;
     slots_hurry(sv, wait_slot);
+    return p;
 }
 
 void deferred_entered(struct service *sv, struct client_stream *s, uint64_t number)
@@ -260,7 +261,7 @@ static void unpark_stream(struct service *sv, struct client_stream *s)
 
         if (p->kind != DEFERRED_ANSWER &&
             (p->wait_blocked != 0 || !deferred_ready(sv, s, p->wait_slot, p->wait_round) ||
-             comes_too_late(sv, s, p))) {
+             comes_too_late(sv, s, p) || (p->may_be_held && fanout_holds(sv, s)))) {
             want_lease_for(sv, s, p);
             break;
         }

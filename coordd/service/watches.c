@@ -292,16 +292,16 @@ bool watches_touches(const struct watch *w, struct slice top)
            ((w->children || w->folder) && slice_equal(path_parent(top), name));
 }
 
+static bool may_be_fetched(const struct watch *w, struct slice value)
+{
+    return w->value_bytes_max != 0 && value.length > w->value_bytes_max;
+}
+
 /* The client learns from the Stat which value it must fetch. */
 static bool leaves_out(struct service *sv, const struct watch *w, const struct state_event *change,
                        struct slice value)
 {
-    if (w->value_bytes_max == 0 || value.length <= w->value_bytes_max || change->stat.length == 0)
-        return false;
-    if (fanout_must_fetch(sv, w->stream))
-        return true;
-    fanout_note_served(sv, w->stream);
-    return false;
+    return may_be_fetched(w, value) && change->stat.length > 0 && fanout_leaves_out(sv, w->stream);
 }
 
 void watches_send(struct service *sv, struct client_stream *s, const struct watch *w, uint32_t kind,
@@ -344,11 +344,32 @@ static bool has_room(const struct service *sv, struct client_stream *s, uint64_t
     return revision == s->told_revision ? !is_full : !s->lagging;
 }
 
+/* Returns whether the event waits for the line's speed. Later ones of its stream wait behind it. */
+static bool awaits_line(const struct service *sv, const struct watch *w,
+                        const struct state_event *event)
+{
+    const struct client_stream *s = w->stream;
+    struct slice value;
+    uint64_t generation;
+
+    if (event->revision == s->told_revision)
+        return false;
+    return (s->awaits_line && s->missed_count > 0) ||
+           (fanout_holds(sv, s) && state_content(sv->state, event->path, &value, &generation) &&
+            generation == event->revision && may_be_fetched(w, value));
+}
+
 static void tell(struct service *sv, struct client_stream *s, struct watch *w, uint32_t kind,
                  const struct state_event *event)
 {
     if (w->missed)
         return; /* the history will tell */
+    if (awaits_line(sv, w, event)) {
+        s->awaits_line = true;
+        catch_up_later(w, event->revision - 1);
+        deferred_review(sv, s);
+        return;
+    }
     if (!has_room(sv, s, event->revision)) {
         if (w->last == event->revision)
             catch_up_torn(sv, s, w, event->revision);

@@ -75,7 +75,8 @@ struct swarm {
     uint32_t alone_when_wrong_ppm;           /* of such members: starts again, and hears nobody */
     uint32_t rot_every_ms, sync_fail_every_ms, torn_ppm;
     uint32_t spans;   /* reads form commands that share a confirmation */
-    uint32_t follows; /* clients fetch values from any server */
+    uint32_t follows; /* clients fetch values from any server, from this one of each second on; 0:
+                         none */
     /* clocks */
     uint32_t trusts_clocks, distrusts_clocks; /* the setting trust_clocks is 1, or 0 */
     uint32_t freezes; /* a paused server's clock stands still; it needs wild_clocks */

@@ -9,12 +9,10 @@ enum {
     ASSUMED_BYTES_S = 50 * 1000 * 1000 / 8, /* the line's rate, until a period has measured it */
     /* The least delay of the wake-ups that repeat a look or a check for the waiters' answers. */
     LOOK_MS = 2,
-    LOOK_NS_PER_TURN = 10000,   /* the pause after a look, per turn: ten times its system call */
-    SAMPLE_MS = 10,             /* a shorter sample would measure bursts of acknowledgements */
-    FIRST_ACKS_MIN = 3,         /* other traffic may have delayed a single one */
-    FAST_BYTES_MIN = 60 * 1024, /* a smaller turn may end quickly on a slow line */
-    FAST_ROUND_TRIP_MS_MAX = 20,
-    FORGET_MS = 250, /* the measurements are discarded after this long without a look */
+    LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
+    SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
+    FIRST_ACKS_MIN = 3,       /* other traffic may have delayed a single one */
+    FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
 };
 
 static void forget_line(struct turns *t, int64_t now_ns)
@@ -309,15 +307,20 @@ static void count_line_time(struct turns *t, struct turn *turn, int64_t now_ns)
     if (turn->is_shared && turn->line_ns > ms_to_ns(TURN_JAM_MS) &&
         t->waiting_count > TURNS_COUNT_MIN) {
         t->jammed_ns = now_ns;
-        t->fast_until_ns = 0;
+        line_note_jam(&t->line);
     }
 }
 
-static bool shows_a_fast_line(const struct turn *turn, const struct turn_report *r)
+static void note_speed(struct turns *t, const struct turn *turn, const struct turn_report *r)
 {
-    return r->is_done && r->delivered_bytes >= turn->began_bytes + FAST_BYTES_MIN &&
-           r->at_ns - turn->began_ns <= ms_to_ns(TURN_HORIZON_MS) &&
-           r->round_trip_ns <= ms_to_ns(FAST_ROUND_TRIP_MS_MAX);
+    uint64_t bytes =
+        r->delivered_bytes > turn->began_bytes ? r->delivered_bytes - turn->began_bytes : 0;
+
+    line_note_turn(&t->line, (struct line_sample){.at_ns = r->at_ns,
+                                                  .taken_ns = r->at_ns - turn->began_ns,
+                                                  .round_trip_ns = r->round_trip_ns,
+                                                  .delivered_bytes = bytes,
+                                                  .is_done = r->is_done});
 }
 
 static void look(struct turns *t, int64_t now_ns)
@@ -337,8 +340,7 @@ static void look(struct turns *t, int64_t now_ns)
         if (uses_line(turn, &r))
             t->turns_ns += ns_min(now_ns - t->looked_ns, ms_to_ns(FORGET_MS)) * weight_of(turn);
         t->is_probing &= turn->is_shared && !r.is_done;
-        if (shows_a_fast_line(turn, &r))
-            t->fast_until_ns = now_ns + ms_to_ns(TURN_LATE_MS);
+        note_speed(t, turn, &r);
         if (!r.is_done && r.in_flight_bytes > 0)
             count_line_time(t, turn, now_ns);
         discharge(t, turn);
@@ -405,9 +407,9 @@ bool turns_dismisses(const struct turns *t, const struct turn *turn)
     return turn->is_shared && is_jammed(t);
 }
 
-bool turns_are_fast(const struct turns *t, int64_t now_ns)
+enum line_speed turns_line_speed(const struct turns *t, int64_t now_ns)
 {
-    return now_ns < t->fast_until_ns;
+    return line_speed_of(&t->line, t->waiting_count > 0, now_ns);
 }
 
 struct turn *turns_next(struct turns *t, int64_t now_ns)

@@ -51,6 +51,7 @@
 
 #include <stdint.h>
 
+#include "coordd/rpc/turns/line_speed.h"
 #include "libcoord/base/list.h"
 
 enum {
@@ -138,9 +139,9 @@ struct turns {
     uint64_t last_bytes_s;     /* the throughput of the last period that was measured */
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     int64_t jammed_ns;         /* when a look last found a jam; or 0 */
-    int64_t fast_until_ns;     /* see turns_are_fast */
-    bool is_probing;           /* only shared turns have begun, and none has ended */
-    uint64_t largest_bytes;    /* the size of the largest turn at the last look */
+    struct line_evidence line;
+    bool is_probing;        /* only shared turns have begun, and none has ended */
+    uint64_t largest_bytes; /* the size of the largest turn at the last look */
     uint32_t count_max;
     bool is_trying;  /* adapt_count has set count_max as an experiment */
     bool has_slowed; /* more turns have made each of them slower */
@@ -166,9 +167,7 @@ void turns_leave(struct turns *t, struct turn *turn);
 /* Returns when to call turns_next again, or NEVER_NS if no stream waits. */
 int64_t turns_wake_at_ns(const struct turns *t);
 
-/* Returns whether a large turn to a near client was lately seen to end within TURN_HORIZON_MS. Such
- * a line has room for the transfers of several servers. */
-bool turns_are_fast(const struct turns *t, int64_t now_ns);
+enum line_speed turns_line_speed(const struct turns *t, int64_t now_ns);
 
 /* Ends the process unless TU1 and TU3 hold. For tests: it visits every turn. */
 void turns_check(const struct turns *t);

@@ -58,11 +58,11 @@ static void view(const struct engine *r, int64_t now_ns, struct replica_view *re
 
 /* ---- network and log thread: tell what they were told ---- */
 
-bool port_is_line_fast(const struct port *port, int64_t now_ns)
+enum line_speed port_line_speed(const struct port *port, int64_t now_ns)
 {
     (void)port;
     (void)now_ns;
-    return false;
+    return LINE_UNKNOWN;
 }
 
 int64_t port_unread_ns(const struct port *port, int64_t now_ns)

@@ -50,6 +50,7 @@ static uint64_t one_step(struct bench *b, struct replica_event *e)
 
     effects_init(&out);
     e->now_ns = b->now_ns;
+    e->line = b->line;
     e->wall_ms = b->now_ns / NS_PER_MS;
     e->unread_ns = b->unread_ns;
     replica_step(b->replica, e, &out);

@@ -26,6 +26,7 @@ struct bench {
     int64_t now_ns, wake_at_ns;
     int64_t unread_ns; /* for TIME */
     bool keeps_round;  /* only bench_wake and bench_run end a round, and only one */
+    enum line_speed line;
     bool disk_stuck;
     uint64_t stuck_sequence;
     struct bench_stream streams[BENCH_STREAMS_MAX]; /* by id */

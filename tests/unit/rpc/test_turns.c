@@ -326,13 +326,15 @@ static void test_turns__only_a_large_and_quick_turn_to_a_near_client_shows_a_fas
         begin(false);
         acknowledge(1, PACKET_BYTES, PACKET_BYTES);
         pass_ms(kind == SLOW ? TURN_HORIZON_MS + 10 : TURN_HORIZON_MS - 10);
-        CU_ASSERT_FALSE(turns_are_fast(&turns, now_ns));
+        CU_ASSERT_EQUAL(turns_line_speed(&turns, now_ns), LINE_BEING_TIMED);
         acknowledge(1, kind == BROKEN_OFF ? PACKET_BYTES : BYTES, 0);
         reports[0].round_trip_ns = ms_to_ns(kind == DISTANT ? 30 : 1);
         reports[0].is_done = true;
         pass_ms(1);
-        CU_ASSERT_EQUAL(turns_are_fast(&turns, now_ns), kind == QUICK);
-        CU_ASSERT_FALSE(turns_are_fast(&turns, now_ns + ms_to_ns(TURN_LATE_MS)));
+        CU_ASSERT_EQUAL(turns_line_speed(&turns, now_ns), kind == QUICK     ? LINE_FAST
+                                                          : kind == DISTANT ? LINE_UNKNOWN
+                                                                            : LINE_BEING_TIMED);
+        CU_ASSERT_NOT_EQUAL(turns_line_speed(&turns, now_ns + ms_to_ns(TURN_LATE_MS)), LINE_FAST);
     }
 }
 
