@@ -54,11 +54,12 @@ class Machines:
         for part in self:
             part.init()
 
-    def launch(self, index: int) -> cell.Server:
+    def launch(self, index: int, program: str = cell.COORDD) -> cell.Server:
         """Starts the process of one machine, and returns its server of the first cell."""
         first, *others = (part.servers[index] for part in self)
         default = () if "--default-cell" in self.options else ("--default-cell", self.first.name)
-        first.start(*(word for server in others for word in ("--dir", server.directory)), *default, *self.options)
+        directories = (word for server in others for word in ("--dir", server.directory))
+        first.start(*directories, *default, *self.options, program=program)
         for server in others:
             server.process, server.log = first.process, first.log
         return first
