@@ -9,7 +9,7 @@
  *        member whose disk is slow, or that nobody reaches.
  *   ST2  a leader whose disk has been silent for LEADER_STALL_LEASES steps down if a quorum of the
  *        others stores its entries within a lease. ST3 is the exception.
- *   ST3  for STALL_STAY_MS after the disks of a majority have hung, the leader does not step down
+ *   ST3  for STALL_STAY_MS after a majority has reported hung disks, the leader does not step down
  *        because of its own disk, or because nothing is chosen. Storage in trouble is uneven: it
  *        can be quick for a few writes, and slow again in the election.
  *   ST4  neither a StepDown request nor a priority begins a hand-over while every quorum has a

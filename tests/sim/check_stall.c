@@ -113,15 +113,17 @@ bool stall_excuses_waiting(const struct sim *s)
     return false;
 }
 
-/* True if most disks have hung for so long that the leader must know it. */
-static bool must_stay(const struct sim *s)
+/* True if most disks have hung for so long that the leader must know it. A follower whose promise
+ * waits for its disk cannot tell the leader anything. */
+static bool must_stay(const struct sim *s, const struct server *leader)
 {
     int64_t known_ns = s->now_ns - ms_to_ns(FITNESS_DISK_MS) - NOTICE_LEASES * lease_ns(&s->swarm);
     uint32_t moving = UINT32_MAX;
 
     for (uint32_t i = 0; i < s->servers_count; i++) {
         const struct server *other = &s->servers[i];
-        if (other->disk.committing > 0 && other->disk_spoke_ns < known_ns)
+        bool can_tell = other == leader || other->disk.durable.promised == leader->view.ballot;
+        if (can_tell && other->disk.committing > 0 && other->disk_spoke_ns < known_ns)
             moving &= ~(1u << other->id);
     }
     return !is_majority(s, moving);
@@ -139,7 +141,7 @@ void check_stall(struct sim *s, const struct server *n)
         s->servers[n->index].stays_ns = 0;
         return;
     }
-    if (must_stay(s))
+    if (must_stay(s, n))
         s->servers[n->index].stays_ns = s->now_ns + ms_to_ns(STALL_STAY_MS - SETTLE_MS);
     for (uint32_t i = 0; i < s->servers_count; i++) {
         struct server *other = &s->servers[i];
