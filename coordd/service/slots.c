@@ -119,11 +119,13 @@ static uint64_t first_history_bytes(const struct service *sv)
     return sv->config->is_guest ? VERSIONS_GUEST_BUDGET_BYTES : VERSIONS_BUDGET_BYTES;
 }
 
-/* Only a batch removes entries from the history, so an idle leader queues an empty one. */
+/* Only a batch removes entries from the history, so an idle leader queues an empty one. It also
+ * starts a guest's history, because the state reports the usual budget until then. */
 static void keep_history_in_limits(struct service *sv, uint64_t wall_ms)
 {
     if (sv->leading && status_outstanding(sv) == 0 &&
-        state_history_wants_batch(sv->state, wall_ms, status_short_of_space(sv)) &&
+        (state_history_wants_batch(sv->state, wall_ms, status_short_of_space(sv)) ||
+         (sv->config->is_guest && first_history_bytes(sv) != 0)) &&
         !sv->handing_over && status_can_propose(sv) && !has_too_much_under_way(sv) &&
         timers_may_fire(sv)) {
         budget_spend(&sv->budget, sv->budget.turn);

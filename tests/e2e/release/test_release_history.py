@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The history begins with the rise from the last release's level, unless the operator follows the changelog's step."""
 
+import contextlib
 import pathlib
 import re
 import unittest
 
-from support import cell, past, release
+from support import cell, machines, past, release
 
 OLD = release.LAST
 
@@ -46,6 +47,20 @@ class Rise(unittest.TestCase):
         own.ok("put", "/key", "after")
         own.ok("backup", f"{own.top}/backup")
         self.assertNotIn(b"early", pathlib.Path(own.top, "backup").read_bytes())
+
+
+class SeveralCells(unittest.TestCase):
+    def test_a_further_cell_shows_its_own_budget_before_the_first_change(self):
+        OLD.build("coordd")
+        own = self.enterContext(contextlib.closing(machines.Machines(("red", "blue"), 1)))
+        own.init()
+        for program in OLD.coordd, cell.COORDD:
+            server = own.launch(0, program)
+            own.start()
+            if program == OLD.coordd:
+                self.assertEqual(server.stop(), 0)
+        own["blue"].ok("level", "raise")
+        cell.until(lambda: own["blue"].json("history-limit")["bytes"] == 4 << 20, 10, "it has the smaller budget")
 
 
 if __name__ == "__main__":
