@@ -138,7 +138,8 @@ static int run_check(const char *command, const struct event_words *e, struct ru
     struct check_result result;
     int error = check_process_start(&p, command, e->file, plan);
     if (error != 0)
-        return text_fail(CODE_NOT_EXECUTABLE, "coord-check: %s", strerror(error));
+        return text_fail(CODE_NOT_EXECUTABLE, "cannot start coord-check from /proc/self/exe: %s",
+                         strerror(error));
     int64_t left_ms = e->timeout_ms + CHECK_LATE_MS, end_ms = signals_now_ms() + left_ms;
     bool is_running = check_process_ask(&p, e->timeout_ms, false);
     for (; is_running && !*told && left_ms > 0; left_ms = end_ms - signals_now_ms()) {
