@@ -11,7 +11,7 @@ enum {
     LOOK_MS = 2,
     LOOK_NS_PER_TURN = 10000, /* the pause after a look, per turn: ten times its system call */
     SAMPLE_MS = 10,           /* a shorter sample would measure bursts of acknowledgements */
-    FIRST_ACKS_MIN = 3,       /* other traffic may have delayed a single one */
+    FIRST_ACKS_MIN = 2,       /* other traffic may have delayed a single one */
     FORGET_MS = 250,          /* the measurements are discarded after this long without a look */
 };
 
