@@ -10,6 +10,7 @@
  * FO2  Nothing overtakes a held event on its stream (watches.c, catch_up.c). */
 #include "coordd/service/inner.h"
 
+#include "coordd/service/meters.h"
 #include "libcoord/base/units.h"
 
 enum {
@@ -29,9 +30,15 @@ static bool is_among_first(const struct service *sv, const struct client_stream 
     return sv->now_ns < s->served_until_ns || served_count + 1 < sv->config->fanout_streams;
 }
 
+/* Each fetch from the leader would be one more request of the client's rate. */
+static bool is_served(const struct service *sv, const struct client_stream *s)
+{
+    return is_among_first(sv, s) || meters_limit_rate(sv, s);
+}
+
 static bool must_fetch(const struct service *sv, const struct client_stream *s)
 {
-    return sv->fanout.line == LINE_FAST && !is_among_first(sv, s); /* FO1 */
+    return sv->fanout.line == LINE_FAST && !is_served(sv, s); /* FO1 */
 }
 
 static void note_served(struct service *sv, struct client_stream *s)
@@ -63,7 +70,7 @@ bool fanout_leaves_out(struct service *sv, struct client_stream *s)
 
 bool fanout_holds(const struct service *sv, const struct client_stream *s)
 {
-    return sv->fanout.hold_until_ns != 0 && sv->fanout.line != LINE_FAST && !is_among_first(sv, s);
+    return sv->fanout.hold_until_ns != 0 && sv->fanout.line != LINE_FAST && !is_served(sv, s);
 }
 
 void fanout_tick(struct service *sv)

@@ -169,6 +169,27 @@ static void test_fanout__small_values_and_plain_reads_are_not_held(void)
     bench_free(b);
 }
 
+static void test_fanout__the_leader_serves_those_whose_rate_is_limited(void)
+{
+    Coord__V1__QuotaLimit rate = COORD__V1__QUOTA_LIMIT__INIT, *limits = &rate;
+    Coord__V1__Quota quota = COORD__V1__QUOTA__INIT;
+    Coord__V1__Write write = COORD__V1__WRITE__INIT;
+
+    rate.kind = COORD__V1__QUOTA_LIMIT__KIND__RATE;
+    rate.limit = 1000;
+    quota.who = (char[]){"anyone"};
+    quota.limits = &limits;
+    quota.n_limits = 1;
+    write.op_case = COORD__V1__WRITE__OP_SET_QUOTA;
+    write.set_quota = &quota;
+    change(BY_EVENT, LINE_FAST);
+    others_get("-");
+    bench_write(b, writer.stream, ++seq, &write);
+    put("/large", large + 1);
+    others_get("L");
+    bench_free(b);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -176,6 +197,7 @@ int main(int argc, char **argv)
         TEST(test_fanout__the_others_wait_until_the_line_is_known),
         TEST(test_fanout__on_a_slow_line_the_leader_serves_all),
         TEST(test_fanout__no_later_event_or_answer_overtakes_a_held_event),
+        TEST(test_fanout__the_leader_serves_those_whose_rate_is_limited),
         TEST(test_fanout__small_values_and_plain_reads_are_not_held),
     };
 
