@@ -128,9 +128,8 @@ static inline void *place_of(struct arena *a, const ProtobufCFieldDescriptor *fi
 }
 
 /* Returns the field with this number, or NULL. It is nearly always `last` or soon behind it. */
-static inline const ProtobufCFieldDescriptor *field_of(const ProtobufCMessageDescriptor *type,
-                                                       const ProtobufCFieldDescriptor *last,
-                                                       uint64_t id)
+static inline const ProtobufCFieldDescriptor *
+field_of(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *last, uint64_t id)
 {
     const ProtobufCFieldDescriptor *end = type->fields + type->n_fields;
 

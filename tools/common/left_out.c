@@ -42,7 +42,7 @@ static void fill(struct lacking *l, struct tree *node, char *value)
 
 static void fetch_from_any_server(struct lacking *l, coord_session *session, int64_t deadline_ms)
 {
-    for (size_t i = 0; i < l->count && l->count <= FETCH_VALUES_MAX; i++) {
+    for (size_t i = 0; i < l->count && fetch_may_serve(session, l->count - i); i++) {
         struct tree *node = l->nodes[i];
         char *value =
             fetch_content(session, l->sources[i].path,

@@ -315,6 +315,13 @@ bool read_stream_send(struct coord_client *client, struct sent_read *r, struct s
     return home != NULL;
 }
 
+int64_t read_stream_trip_ns(struct coord_client *client)
+{
+    int64_t trip_ns = reader_trip_ns(search_lock(client));
+    search_unlock(client);
+    return trip_ns;
+}
+
 void read_stream_give_up(struct coord_client *client, struct sent_read *r)
 {
     r->deadline_ns = search_lock(client)->now_ns;

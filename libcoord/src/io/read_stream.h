@@ -58,6 +58,9 @@ void read_stream_release(struct coord_client *client);
 bool read_stream_send(struct coord_client *client, struct sent_read *r, struct slice read,
                       struct channel **ret_borrowed);
 
+/* Returns the round trip to the stream's server, as far as it is known. */
+int64_t read_stream_trip_ns(struct coord_client *client);
+
 /* Makes a read that has not been passed to stream_reads_finish overdue now. */
 void read_stream_give_up(struct coord_client *client, struct sent_read *r);
 

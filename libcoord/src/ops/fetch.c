@@ -72,6 +72,11 @@ static coord_error op_fetch(struct call *c, char *path, struct fetch_value wante
     return ask(c, COORD_OK);
 }
 
+bool fetch_may_serve(coord_session *session, size_t values_count)
+{
+    return fetch_is_worthwhile(values_count, read_stream_trip_ns(session->client));
+}
+
 static coord_error return_content(struct call *c, coord_error e)
 {
     c->result.content = ((struct fetch *)c->state)->content;
@@ -164,10 +169,15 @@ static coord_error fetch_next(struct call *c)
 {
     struct fetch *f = c->state;
     const coord_result *r = &c->result;
-    while (f->index <= own_index(r) && !lacks_content(r, f->index))
-        f->index++;
-    if (f->index > own_index(r))
+    size_t count = 0;
+    for (size_t i = f->index; i <= own_index(r); i++)
+        count += lacks_content(r, i);
+    if (count == 0)
         return COORD_OK;
+    if (!fetch_may_serve(c->session, count))
+        return read_whole(c);
+    while (!lacks_content(r, f->index))
+        f->index++;
     const coord_stat *stat = stat_at(r, f->index);
     char *path = path_at(c, f->index);
     call_then(c, fetched);
@@ -179,13 +189,10 @@ static coord_error fetch_next(struct call *c)
 
 static coord_error leader_answered(struct call *c, coord_error e)
 {
-    size_t count = 0;
     if (e != COORD_OK)
         return e;
     ((struct fetch *)c->state)->revision = c->result.revision;
-    for (size_t i = 0; i <= own_index(&c->result); i++)
-        count += lacks_content(&c->result, i);
-    return count <= FETCH_VALUES_MAX ? fetch_next(c) : read_whole(c);
+    return fetch_next(c);
 }
 
 /* The members of a Byzantine cell have no such stream. */

@@ -15,6 +15,8 @@ coord_error fetch_get_async(coord_session *session, const char *path, int64_t de
 coord_error fetch_watch_async(coord_session *session, const char *path,
                               const coord_watch_options *options, coord_watch_callback *callback,
                               int64_t deadline_ms, coord_done_callback *done, void *context);
+/* Returns false if the caller should ask the leader for so many values. */
+bool fetch_may_serve(coord_session *session, size_t values_count);
 /* Returns the wanted content of a node, for free(). Returns NULL if the caller must ask the
  * leader. */
 char *fetch_content(coord_session *session, const char *path, struct fetch_value wanted,

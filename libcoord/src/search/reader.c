@@ -13,6 +13,11 @@ enum {
     PAUSE_MS = 1000,
     PAUSE_DOUBLINGS_MAX = 4,
     OLD_PAUSE_MS = 60000, /* the pause for a server that lacks the stream */
+    SLOW_START_TRIPS = 8,
+    QUEUED_LOOK_MS = 125, /* nothing tells the reader when a queued reply begins to arrive */
+    /* A slow home gives way to a server that is at most this much farther. If the client's own line
+     * is full, the trial's echoes take longer. */
+    SLOW_DETOUR_MS = 20,
 };
 
 /* Two servers are about as near unless they differ by a quarter and NEAR_MS. */
@@ -137,6 +142,31 @@ static void watch_silence(struct client_search *s, struct read_link *l)
         hang_up(r);
 }
 
+/* ---- slowness ---- */
+
+static int64_t slow_due_ns(const struct stale_reader *reader)
+{
+    const struct read_link *home = &reader->home;
+    if (home->is_slow || (home->partial_ns == 0 && !home->is_queued))
+        return NEVER_NS;
+    int64_t at_ns =
+        home->partial_ns == 0
+            ? ns_max(home->ticked_ns, home->quiet_ns) + ms_to_ns(QUEUED_LOOK_MS)
+            : home->partial_ns + ms_to_ns(READER_SLOW_MS) + SLOW_START_TRIPS * link_trip_ns(home);
+    return ns_max(at_ns, reader->patient_until_ns);
+}
+
+static void watch_slowness(struct client_search *s)
+{
+    struct stale_reader *reader = &s->reader;
+    if (reader->home.partial_ns != 0 && slow_due_ns(reader) <= s->now_ns) {
+        reader->home.is_slow = reader->is_used = true;
+        reader->review_ns = s->now_ns;
+    }
+    if (reader->home.server != NULL)
+        reader->home.ticked_ns = s->now_ns;
+}
+
 /* ---- the first choice ---- */
 
 static bool may_be_asked(const struct remote *r)
@@ -208,6 +238,8 @@ static bool beats_home(const struct remote *r, int64_t trip_ns)
     const struct read_link *home = &r->search->reader.home;
     if (home->server == NULL || home->is_adrift)
         return true;
+    if (home->is_slow)
+        return !is_nearer(link_trip_ns(home) + ms_to_ns(SLOW_DETOUR_MS), trip_ns);
     if (r->is_given != home->server->is_given)
         return r->is_given;
     return is_timed(home) && is_nearer(trip_ns, home->trip_ns);
@@ -260,10 +292,10 @@ static void review(struct client_search *s)
 static int64_t review_due_ns(const struct stale_reader *reader)
 {
     const struct read_link *home = &reader->home;
-    if (!reader->is_used || reader->trial.server != NULL ||
-        (home->server != NULL && !is_timed(home)))
+    bool is_usable = home->server != NULL && !home->is_slow;
+    if (!reader->is_used || reader->trial.server != NULL || (is_usable && !is_timed(home)))
         return NEVER_NS;
-    bool can_wait = home->server != NULL && !home->is_adrift;
+    bool can_wait = is_usable && !home->is_adrift;
     return can_wait ? ns_max(reader->review_ns, reader->nearer_ns) : reader->review_ns;
 }
 
@@ -275,8 +307,14 @@ static void judge_trial(struct stale_reader *reader)
         reader->home = tried;
         reader->review_ns = tried.server->search->now_ns;
     }
-    if (reader->trial.server != NULL)
-        hang_up(end_link(&reader->trial));
+    if (reader->trial.server == NULL)
+        return;
+    bool was_slow = reader->trial.is_slow;
+    struct remote *left = end_link(&reader->trial);
+    if (was_slow)
+        left->reading.next_ns = reader->patient_until_ns =
+            left->search->now_ns + ms_to_ns(READER_SLOW_PAUSE_MS);
+    hang_up(left);
 }
 
 /* ---- what a server says ---- */
@@ -320,7 +358,8 @@ void reader_heard(struct remote *r, struct reader_news news)
     l->is_queued = news.answers_count == 0 && l->owed_count > 0 &&
                    (l->is_queued || news.touch == READER_UNSAID);
     l->quiet_ns = r->search->now_ns;
-    l->is_partial = false;
+    l->is_partial = l->is_slow = false;
+    l->partial_ns = 0;
     l->owed_count -= news.answers_count < l->owed_count ? news.answers_count : l->owed_count;
     if (news.has_echo && l->echo_ns != 0)
         take_echo(l);
@@ -333,6 +372,8 @@ void reader_advanced(struct remote *r, int64_t at_ns, bool is_partial)
     struct read_link *l = link_to(r);
     l->quiet_ns = ns_max(l->quiet_ns, at_ns);
     l->is_partial = is_partial;
+    if (is_partial && l->partial_ns == 0)
+        l->partial_ns = r->search->now_ns;
 }
 
 /* The connection stays, because the reads become calls, which this server may well answer. */
@@ -376,6 +417,7 @@ void reader_tick(struct client_search *s)
         if (echo_due_ns(links[i]) <= s->now_ns)
             ask_echo(links[i]);
     }
+    watch_slowness(s);
     if (review_due_ns(reader) <= s->now_ns)
         review(s);
 }
@@ -389,7 +431,7 @@ int64_t reader_wake_at(const struct client_search *s)
         return 0;
     int64_t at_ns = ns_min(silence_due_ns(&reader->home), silence_due_ns(&reader->trial));
     at_ns = ns_min(at_ns, ns_min(echo_due_ns(&reader->home), echo_due_ns(&reader->trial)));
-    return ns_min(at_ns, review_due_ns(reader));
+    return ns_min(at_ns, ns_min(slow_due_ns(reader), review_due_ns(reader)));
 }
 
 void reader_close(struct client_search *s)

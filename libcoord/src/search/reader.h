@@ -18,6 +18,11 @@ enum {
      * pauses for longer than the above, and to ask another server for the same bytes would fill the
      * line further. */
     READER_PARTIAL_SILENCE_MS = 2000,
+    /* The home is slow if one reply has been arriving for this long, plus the round trips of TCP's
+     * slow start. The client leaves a slow home at most once in READER_SLOW_PAUSE_MS, because its
+     * own line may be the cause. */
+    READER_SLOW_MS = 375,
+    READER_SLOW_PAUSE_MS = 60000,
     /* The home may be out of touch for this long, so that an election moves no client. */
     READER_ADRIFT_MS = 1000,
     /* Unanswered reads on the stream; reader_ask refuses more. A server defers as many. */

@@ -119,16 +119,20 @@ struct read_link {
     int64_t quiet_ns;      /* when the server was last heard, or began to owe something */
     int64_t nudged_ns;     /* when its silence last caused a nudge */
     int64_t doubt_ns;      /* 0 if it is in touch; else when it is asked about that again */
-    bool is_partial;       /* a reply has arrived only in part */
-    bool is_queued;        /* the server has said that a large reply waits for its turn */
-    bool is_adrift;        /* it was still out of touch then */
+    int64_t partial_ns;    /* since when is_partial has been reported, or 0 */
+    int64_t ticked_ns;
+    bool is_slow;    /* that has lasted too long */
+    bool is_partial; /* a reply has arrived only in part */
+    bool is_queued;  /* the server has said that a large reply waits for its turn */
+    bool is_adrift;  /* it was still out of touch then */
 };
 
 struct stale_reader {
     struct read_link home, trial;
-    bool is_used;      /* a read has come since a review last found no server to try */
-    int64_t review_ns; /* no review begins before this time */
-    int64_t nearer_ns; /* nor before this one, if the home serves well */
+    bool is_used;             /* a read has come since a review last found no server to try */
+    int64_t review_ns;        /* no review begins before this time */
+    int64_t nearer_ns;        /* nor before this one, if the home serves well */
+    int64_t patient_until_ns; /* no home counts as slow before this time */
 };
 
 /* A stream on which a follower names the next leader. */

@@ -12,14 +12,13 @@
 #ifndef LIBCOORD_SESSION_FETCH_RULE_H
 #define LIBCOORD_SESSION_FETCH_RULE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum {
     FETCH_INLINE_BYTES_MAX = 60 * 1024, /* the leader sends a value up to this size itself */
-    /* Values are fetched one at a time, so the leader is asked for a set that has more. */
-    FETCH_VALUES_MAX = 8,
-    FETCH_BEHIND_MS = 500, /* how long a server may lack the revision */
+    FETCH_BEHIND_MS = 500,              /* how long a server may lack the revision */
 };
 
 /* One content of a node. A missing node has the generation 0. */
@@ -33,6 +32,9 @@ enum fetch_verdict { FETCH_TAKE, FETCH_AGAIN, FETCH_FROM_LEADER };
 /* Judges the answer of a server at `revision`. `waited_ns` counts from the first question. */
 enum fetch_verdict fetch_judge(struct fetch_value wanted, struct fetch_value got, uint64_t revision,
                                int64_t waited_ns);
+/* Values are fetched one at a time. Returns false if the leader is to be asked for these instead,
+ * because they are many, or their server is this far away. */
+bool fetch_is_worthwhile(size_t values_count, int64_t round_trip_ns);
 /* Returns the pause after FETCH_AGAIN. */
 int64_t fetch_pause_ms(int64_t waited_ns);
 

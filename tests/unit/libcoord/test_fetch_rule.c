@@ -32,9 +32,18 @@ static void test_fetch_rule__a_server_that_stays_behind_is_left_after_a_few_ques
     CU_ASSERT(questions_count < 20);
 }
 
+static void test_fetch_rule__a_distant_client_fetches_only_a_single_value(void)
+{
+    CU_ASSERT_TRUE(fetch_is_worthwhile(8, ms_to_ns(1)));
+    CU_ASSERT_FALSE(fetch_is_worthwhile(9, ms_to_ns(1)));
+    CU_ASSERT_TRUE(fetch_is_worthwhile(1, ms_to_ns(100)));
+    CU_ASSERT_FALSE(fetch_is_worthwhile(2, ms_to_ns(100)));
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
+        TEST(test_fetch_rule__a_distant_client_fetches_only_a_single_value),
         TEST(test_fetch_rule__only_the_named_generation_is_taken),
         TEST(test_fetch_rule__a_server_that_stays_behind_is_left_after_a_few_questions),
     };

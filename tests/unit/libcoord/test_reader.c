@@ -216,6 +216,8 @@ static void test_reader__a_pause_within_a_reply_may_last_longer(void)
     int first = home();
     servers[first].is_frozen = true;
     pass_ms(SETTLE_MS, 0);
+    for (int i = 0; i < SERVERS; i++)
+        servers[i].trip_ms = FAR_MS; /* the client's own line is full */
     read_once();
     reader_advanced(&servers[first].remote, search.now_ns, true);
     pass_ms(READER_PARTIAL_SILENCE_MS - 5, 0);
@@ -399,6 +401,50 @@ static void test_reader__answers_that_nobody_waits_for_do_not_pile_up(void)
     CU_ASSERT_EQUAL(home(), 0);
 }
 
+/* The home sends one reply bit by bit. Returns after `ms`, or when the client has left it. */
+static void trickle(int64_t ms)
+{
+    struct server *s = &servers[home()];
+    s->is_frozen = true;
+    read_once();
+    for (int64_t i = 0; i < ms && home() == s - servers; i += 25) {
+        reader_advanced(&s->remote, search.now_ns, true);
+        pass_ms(25, 0);
+    }
+    s->is_frozen = false;
+}
+
+static void test_reader__a_slow_server_is_left_but_only_once_a_minute(void)
+{
+    for (int64_t settle_ms = 0; settle_ms <= SETTLE_MS; settle_ms += SETTLE_MS) {
+        begin(1, ALL);
+        read_once();
+        pass_ms(settle_ms, 0);
+        int first = home();
+        trickle(READER_SLOW_MS - 50);
+        CU_ASSERT_EQUAL(home(), first);
+        trickle(100);
+        int second = home();
+        CU_ASSERT_FATAL(second != first && second != NOBODY);
+        trickle(READER_SLOW_PAUSE_MS - 1000);
+        CU_ASSERT_EQUAL(home(), second);
+        trickle(2000);
+        CU_ASSERT_NOT_EQUAL(home(), second);
+    }
+}
+
+static void test_reader__a_slow_server_is_kept_if_the_others_seem_far(void)
+{
+    begin(1, ALL);
+    pass_ms(SETTLE_MS, 100);
+    int first = home();
+    for (int i = 0; i < SERVERS; i++)
+        servers[i].trip_ms = FAR_MS; /* the client's own line is full */
+    trickle(10000);
+    CU_ASSERT_EQUAL(home(), first);
+    CU_ASSERT_TRUE(dials() <= SERVERS);
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -409,6 +455,8 @@ int main(int argc, char **argv)
         TEST(test_reader__a_pause_within_a_reply_may_last_longer),
         TEST(test_reader__a_pause_before_a_queued_reply_may_last_longer),
         TEST(test_reader__a_server_whose_answers_wait_for_their_turn_is_kept),
+        TEST(test_reader__a_slow_server_is_left_but_only_once_a_minute),
+        TEST(test_reader__a_slow_server_is_kept_if_the_others_seem_far),
         TEST(test_reader__a_pause_of_the_client_is_no_silence),
         TEST(test_reader__a_server_out_of_touch_is_left_until_it_is_back),
         TEST(test_reader__without_any_leader_the_client_stays),
