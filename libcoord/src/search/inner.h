@@ -88,6 +88,8 @@ void lookouts_join(struct client_search *s, struct remote *awaited);
 void lookouts_leave(struct client_search *s);
 /* Reports that a session has attached to this leader. `returns`: it had a lease already. */
 void lookouts_attached(struct client_search *s, uint64_t term, struct remote *leader, bool returns);
+/* Moves the lookouts away from this server. */
+void lookouts_avoid(struct remote *r);
 void lookouts_tick(struct client_search *s);
 
 #endif

@@ -180,6 +180,15 @@ void lookouts_tick(struct client_search *s)
         s->lookouts_due_ns = ns_min(s->lookouts_due_ns, s->now_ns + ms_to_ns(SEARCH_LINGER_MS));
 }
 
+void lookouts_avoid(struct remote *r)
+{
+    struct client_search *s = r->search;
+    for (struct lookout *l = s->lookouts; l < s->lookouts + SEARCH_LOOKOUTS_MAX; l++)
+        if (l->follower == r)
+            pass_over(s, l);
+    lookouts_tick(s);
+}
+
 void lookouts_join(struct client_search *s, struct remote *awaited)
 {
     s->awaited = awaited;

@@ -238,8 +238,9 @@ static bool beats_home(const struct remote *r, int64_t trip_ns)
     const struct read_link *home = &r->search->reader.home;
     if (home->server == NULL || home->is_adrift)
         return true;
-    if (home->is_slow)
-        return !is_nearer(link_trip_ns(home) + ms_to_ns(SLOW_DETOUR_MS), trip_ns);
+    if (home->is_slow) /* a session would keep its connection, and the reply would come twice */
+        return home->server->users_count == home->server->errands_count &&
+               !is_nearer(link_trip_ns(home) + ms_to_ns(SLOW_DETOUR_MS), trip_ns);
     if (r->is_given != home->server->is_given)
         return r->is_given;
     return is_timed(home) && is_nearer(trip_ns, home->trip_ns);
@@ -275,15 +276,17 @@ static void redial_proxy(struct client_search *s)
 static void review(struct client_search *s)
 {
     struct draw draw = {.chosen = NULL};
+    bool is_slow = s->reader.home.is_slow; /* earlier trials may have met a full line */
     for (struct remote *r = NULL; (r = search_next(s, r)) != NULL;)
-        if (may_be_asked(r) && beats_home(r, known_trip_ns(r)) && (r->is_given || may_stand_in(r)))
+        if (may_be_asked(r) && beats_home(r, is_slow ? 0 : known_trip_ns(r)) &&
+            (r->is_given || may_stand_in(r)))
             draw_add(&draw, r, r->is_given);
     if (draw.chosen != NULL) {
         open_link(&s->reader.trial, draw.chosen);
         return;
     }
     redial_proxy(s);
-    s->reader.is_used = false;
+    s->reader.is_used = is_slow;
     s->reader.review_ns = s->now_ns + ms_to_ns(REVIEW_MS);
 }
 
@@ -311,9 +314,13 @@ static void judge_trial(struct stale_reader *reader)
         return;
     bool was_slow = reader->trial.is_slow;
     struct remote *left = end_link(&reader->trial);
-    if (was_slow)
+    if (was_slow) {
         left->reading.next_ns = reader->patient_until_ns =
             left->search->now_ns + ms_to_ns(READER_SLOW_PAUSE_MS);
+        remote_failed(left);
+        lookouts_avoid(
+            left); /* the rest of the reply goes on arriving until its connection closes */
+    }
     hang_up(left);
 }
 
