@@ -117,12 +117,6 @@ COMPARISON = Table("comparison", [
     *_reads(_main("reads, 1,000 clients with 1 each", "read-throughput-1000x1", RATE, 2, 60), 1),
     Row("cached read, p50", "cached-read", CACHED, 0, 2, ceiling=200, against=()),
     Row("one writer beside 100 readers, p50", "write-beside-readers", P50, 0.9, 18, 8),
-    # etcd has no such row, because Go moves its work between threads.
-    *_all([Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
-           Row("... for a read", "read-throughput-100x1", BUSIEST)], against=(ZOOKEEPER,), beside="", budget_s=0),
-])
-
-FAILURES = Table("failures", [
     Row("lock holder killed, until the next holds it, shortest lease", "holder-killed", P50, 1, 22),
     Row("... with a witness", "holder-killed", P50, 0.03, 0, variant="holder-witnessed"),
     _main(*_KILL, 0.07, 170, 12),
@@ -136,9 +130,12 @@ FAILURES = Table("failures", [
     Row("memory of an empty server", COLD_START, RSS, 0.6, 0, 3),
     Row("... with 100,000 nodes of 100 bytes", "rss-100k", RSS, 0.4, 50, 1),
     Row("five empty servers started, until all serve", COLD_START, P50, 0, 40, 3, ceiling=600000),
+    # etcd has no such row, because Go moves its work between threads.
+    *_all([Row("CPU time of the busiest thread for a write, 100 clients with 1 each", "write-throughput-100x1", BUSIEST),
+           Row("... for a read", "read-throughput-100x1", BUSIEST)], against=(ZOOKEEPER,), beside="", budget_s=0),
 ])
 
-# These vary a row of the two tables above. The manual leaves them to the benchmarks' README.
+# These vary a row of the table above. The manual leaves them to the benchmarks' README.
 VARIANTS = Table("variants", [
     Row("election, leader closes its session, p50", "election-close", P50, 0.9),
     *_silent("a waiter has its lock", "waiter_p50_us", 700000),
