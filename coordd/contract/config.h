@@ -124,8 +124,8 @@ struct replica_config {
     uint32_t log_unapplied_entries;
     /* A batch with fewer commands may have to wait for the slots in flight; 0: default. */
     uint32_t pipeline_commands;
-    uint32_t fanout_streams; /* from this follower of a second on, large values are fetched; 0:
-                                default */
+    /* From this follower of each second on, large values are fetched; 0: default. */
+    uint32_t fanout_streams;
     uint32_t turn_work; /* the budget for one kind of work in a round (effects.work); 0: default */
     uint32_t promise_entries; /* the most entries in one message of a promise; 0: default */
     /* A checkpoint is due, at the latest, when checkpoint_slots slots or checkpoint_bytes bytes of

@@ -47,6 +47,7 @@ bool meters_may_have_had_more(const struct service *sv, uint64_t session, size_t
 /* Counts one request against the principal's rate. Returns false, and sets `why`, if it exceeds the
  * rate. */
 bool meters_admit(struct service *sv, const struct client_stream *s, char *why, size_t why_bytes);
+/* Returns whether the stream's principal has a quota on its rate. */
 bool meters_limit_rate(const struct service *sv, const struct client_stream *s);
 /* Returns true, and answers with THROTTLED, if the request exceeds the principal's rate. An Unwatch
  * and a resuming watch are exempt. */

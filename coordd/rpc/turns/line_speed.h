@@ -14,7 +14,7 @@ struct line_evidence {
     int64_t fast_until_ns, far_until_ns;
 };
 
-/* One turn, at a look or at its beginning. */
+/* One turn, as a look sees it. */
 struct line_sample {
     int64_t at_ns, taken_ns, round_trip_ns;
     uint64_t delivered_bytes; /* since the turn began */

@@ -318,8 +318,8 @@ static void judge_trial(struct stale_reader *reader)
         left->reading.next_ns = reader->patient_until_ns =
             left->search->now_ns + ms_to_ns(READER_SLOW_PAUSE_MS);
         remote_failed(left);
-        lookouts_avoid(
-            left); /* the rest of the reply goes on arriving until its connection closes */
+        /* The rest of the reply goes on arriving until its connection closes. */
+        lookouts_avoid(left);
     }
     hang_up(left);
 }
