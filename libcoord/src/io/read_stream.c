@@ -41,7 +41,7 @@ static void move_to(struct list *to, struct sent_read *r)
  * after a silence of half its time, so that another server can still answer. */
 static int64_t read_due_ns(const struct client_search *search, const struct sent_read *r)
 {
-    if (search->reader.home.is_partial)
+    if (search->reader.home.partial_ns != 0)
         return r->deadline_ns;
     int64_t half_ns = (r->deadline_ns - r->began_ns) / 2;
     int64_t since_ns = ns_max(r->sent_ns, search->reader.home.quiet_ns);

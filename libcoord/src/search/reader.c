@@ -118,7 +118,8 @@ static int64_t silence_due_ns(const struct read_link *l)
     if (l->server == NULL || !owes(l))
         return NEVER_NS;
     bool is_home = l == &l->server->search->reader.home;
-    int64_t home_ms = l->is_partial || l->is_queued ? READER_PARTIAL_SILENCE_MS : READER_SILENCE_MS;
+    bool is_coming = l->partial_ns != 0 || l->is_queued;
+    int64_t home_ms = is_coming ? READER_PARTIAL_SILENCE_MS : READER_SILENCE_MS;
     int64_t half_ns = ms_to_ns(is_home ? home_ms : SEARCH_SILENCE_MS) / 2;
     return is_nudged(l) ? l->nudged_ns + half_ns + link_trip_ns(l) : silent_since_ns(l) + half_ns;
 }
@@ -365,7 +366,7 @@ void reader_heard(struct remote *r, struct reader_news news)
     l->is_queued = news.answers_count == 0 && l->owed_count > 0 &&
                    (l->is_queued || news.touch == READER_UNSAID);
     l->quiet_ns = r->search->now_ns;
-    l->is_partial = l->is_slow = false;
+    l->is_slow = false;
     l->partial_ns = 0;
     l->owed_count -= news.answers_count < l->owed_count ? news.answers_count : l->owed_count;
     if (news.has_echo && l->echo_ns != 0)
@@ -378,8 +379,9 @@ void reader_advanced(struct remote *r, int64_t at_ns, bool is_partial)
 {
     struct read_link *l = link_to(r);
     l->quiet_ns = ns_max(l->quiet_ns, at_ns);
-    l->is_partial = is_partial;
-    if (is_partial && l->partial_ns == 0)
+    if (!is_partial)
+        l->partial_ns = 0;
+    else if (l->partial_ns == 0)
         l->partial_ns = r->search->now_ns;
 }
 

@@ -119,10 +119,9 @@ struct read_link {
     int64_t quiet_ns;      /* when the server was last heard, or began to owe something */
     int64_t nudged_ns;     /* when its silence last caused a nudge */
     int64_t doubt_ns;      /* 0 if it is in touch; else when it is asked about that again */
-    int64_t partial_ns;    /* since when is_partial has been reported, or 0 */
+    int64_t partial_ns;    /* since when a reply has arrived only in part, or 0 */
     int64_t ticked_ns;     /* when reader_tick last ran */
     bool is_slow;          /* one reply has been arriving for too long */
-    bool is_partial;       /* a reply has arrived only in part */
     bool is_queued;        /* the server has said that a large reply waits for its turn */
     bool is_adrift;        /* it was still out of touch at doubt_ns */
 };
