@@ -75,7 +75,7 @@ int64_t port_woke_ns(const struct port *port);
 /* Returns how long clients' input may have waited unread. The result is at most RPC_UNREAD_MS_MAX,
  * so that sessions also expire on a server that never catches up. */
 int64_t port_unread_ns(const struct port *port, int64_t now_ns);
-enum line_speed port_line_speed(const struct port *port, int64_t now_ns);
+enum line_speed port_line_speed(struct port *port, int64_t now_ns);
 /* Makes the current or the next port_poll return. Any thread may call it. */
 void port_wake(struct port *port);
 

@@ -189,7 +189,7 @@ int64_t port_woke_ns(const struct port *port)
     return port->woke_ns;
 }
 
-enum line_speed port_line_speed(const struct port *port, int64_t now_ns)
+enum line_speed port_line_speed(struct port *port, int64_t now_ns)
 {
     return turns_line_speed(&port->turns, now_ns);
 }

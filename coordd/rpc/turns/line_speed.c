@@ -25,9 +25,9 @@ void line_note_jam(struct line_evidence *e)
     e->fast_until_ns = 0;
 }
 
-enum line_speed line_speed_of(const struct line_evidence *e, bool has_waiters, int64_t now_ns)
+enum line_speed line_speed_of(const struct line_evidence *e, bool has_turns, int64_t now_ns)
 {
     if (now_ns < e->fast_until_ns)
         return LINE_FAST;
-    return has_waiters && now_ns >= e->far_until_ns ? LINE_BEING_TIMED : LINE_UNKNOWN;
+    return has_turns && now_ns >= e->far_until_ns ? LINE_BEING_TIMED : LINE_UNKNOWN;
 }

@@ -24,7 +24,7 @@ struct line_sample {
 void line_note_turn(struct line_evidence *e, struct line_sample sample);
 /* A turn has been too slow for several servers. */
 void line_note_jam(struct line_evidence *e);
-/* Turns are timed only while streams wait for one. */
-enum line_speed line_speed_of(const struct line_evidence *e, bool has_waiters, int64_t now_ns);
+/* `has_turns`: a turn waits, or may yet end within LINE_FAST_MS. */
+enum line_speed line_speed_of(const struct line_evidence *e, bool has_turns, int64_t now_ns);
 
 #endif

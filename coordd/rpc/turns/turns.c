@@ -407,9 +407,29 @@ bool turns_dismisses(const struct turns *t, const struct turn *turn)
     return turn->is_shared && is_jammed(t);
 }
 
-enum line_speed turns_line_speed(const struct turns *t, int64_t now_ns)
+/* Times the turns that can still show a fast line. Without a waiter, no look would do that. */
+static void time_young_turns(struct turns *t, int64_t now_ns)
 {
-    return line_speed_of(&t->line, t->waiting_count > 0, now_ns);
+    t->times_at_ns = 0;
+    for (struct list *at = t->running.previous; at != &t->running; at = at->previous) {
+        const struct turn *turn = container_of(at, struct turn, running);
+        struct turn_report r;
+
+        if (now_ns - turn->began_ns > ms_to_ns(LINE_FAST_MS))
+            break;
+        t->report(turn, &r);
+        note_speed(t, turn, &r);
+        if (!r.is_done)
+            t->times_at_ns = now_ns + ms_to_ns(LOOK_MS);
+    }
+}
+
+enum line_speed turns_line_speed(struct turns *t, int64_t now_ns)
+{
+    if (t->waiting_count == 0 && now_ns >= t->times_at_ns &&
+        line_speed_of(&t->line, t->times_at_ns != 0, now_ns) == LINE_BEING_TIMED)
+        time_young_turns(t, now_ns);
+    return line_speed_of(&t->line, t->waiting_count > 0 || t->times_at_ns != 0, now_ns);
 }
 
 struct turn *turns_next(struct turns *t, int64_t now_ns)
@@ -452,6 +472,8 @@ void turns_begin(struct turns *t, struct turn *turn, uint64_t bytes)
     t->is_probing &= turn->is_shared;
     turn->began_ns = turn->moved_ns = r.at_ns;
     turn->began_bytes = turn->delivered_bytes = *turn->counted_bytes = r.delivered_bytes;
+    if (t->times_at_ns == 0)
+        t->times_at_ns = r.at_ns + ms_to_ns(LOOK_MS);
     list_append(&t->running, &turn->running);
     t->running_count++;
     charge(t, turn);

@@ -140,6 +140,7 @@ struct turns {
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     int64_t jammed_ns;         /* when a look last found a jam; or 0 */
     struct line_evidence line;
+    int64_t times_at_ns;    /* when young turns are next timed; 0 if all have been seen to end */
     bool is_probing;        /* only shared turns have begun, and none has ended */
     uint64_t largest_bytes; /* the size of the largest turn at the last look */
     uint32_t count_max;
@@ -167,7 +168,8 @@ void turns_leave(struct turns *t, struct turn *turn);
 /* Returns when to call turns_next again, or NEVER_NS if no stream waits. */
 int64_t turns_wake_at_ns(const struct turns *t);
 
-enum line_speed turns_line_speed(const struct turns *t, int64_t now_ns);
+/* While the speed is unknown, this also reads the progress of the turns that have just begun. */
+enum line_speed turns_line_speed(struct turns *t, int64_t now_ns);
 
 /* Ends the process unless TU1 and TU3 hold. For tests: it visits every turn. */
 void turns_check(const struct turns *t);

@@ -58,7 +58,7 @@ static void view(const struct engine *r, int64_t now_ns, struct replica_view *re
 
 /* ---- network and log thread: tell what they were told ---- */
 
-enum line_speed port_line_speed(const struct port *port, int64_t now_ns)
+enum line_speed port_line_speed(struct port *port, int64_t now_ns)
 {
     (void)port;
     (void)now_ns;

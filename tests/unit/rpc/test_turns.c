@@ -338,6 +338,22 @@ static void test_turns__only_a_large_and_quick_turn_to_a_near_client_shows_a_fas
     }
 }
 
+static void test_turns__the_line_is_timed_although_no_stream_waits(void)
+{
+    enum { QUICK, SLOW, SMALL, CASES };
+    for (int kind = QUICK; kind < CASES; kind++) {
+        begin(false);
+        for (int i = 1; i < STREAMS; i++)
+            turns_leave(&turns, &streams[i]);
+        pass_ms(LINE_FAST_MS / 2);
+        CU_ASSERT_EQUAL(turns_line_speed(&turns, now_ns), LINE_BEING_TIMED);
+        acknowledge(1, kind == QUICK ? BYTES : PACKET_BYTES, kind == SLOW ? PACKET_BYTES : 0);
+        reports[0].is_done = kind != SLOW;
+        pass_ms(kind == SLOW ? LINE_FAST_MS : LINE_FAST_MS / 4);
+        CU_ASSERT_EQUAL(turns_line_speed(&turns, now_ns), kind == QUICK ? LINE_FAST : LINE_UNKNOWN);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct test_case cases[] = {
@@ -358,6 +374,7 @@ int main(int argc, char **argv)
         TEST(test_turns__a_slow_shared_turn_dismisses_the_shared_waiters),
         TEST(test_turns__a_busy_client_or_a_lone_one_causes_no_jam),
         TEST(test_turns__only_a_large_and_quick_turn_to_a_near_client_shows_a_fast_line),
+        TEST(test_turns__the_line_is_timed_although_no_stream_waits),
     };
 
     return run_suite("turns", cases, sizeof cases / sizeof cases[0], argc, argv);
