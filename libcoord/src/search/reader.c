@@ -239,9 +239,8 @@ static bool beats_home(const struct remote *r, int64_t trip_ns)
     const struct read_link *home = &r->search->reader.home;
     if (home->server == NULL || home->is_adrift)
         return true;
-    if (home->is_slow) /* a session would keep its connection, and the reply would come twice */
-        return home->server->users_count == home->server->errands_count &&
-               !is_nearer(link_trip_ns(home) + ms_to_ns(SLOW_DETOUR_MS), trip_ns);
+    if (home->is_slow)
+        return !is_nearer(link_trip_ns(home) + ms_to_ns(SLOW_DETOUR_MS), trip_ns);
     if (r->is_given != home->server->is_given)
         return r->is_given;
     return is_timed(home) && is_nearer(trip_ns, home->trip_ns);

@@ -449,7 +449,7 @@ static void test_reader__a_slow_server_is_kept_if_the_others_seem_far(void)
     CU_ASSERT_NOT_EQUAL(home(), first);
 }
 
-static void test_reader__a_slow_server_is_left_only_if_its_connection_then_closes(void)
+static void test_reader__a_slow_server_is_left_and_only_a_session_keeps_its_connection(void)
 {
     for (int has_session = 0; has_session < 2; has_session++) {
         struct route route;
@@ -459,7 +459,7 @@ static void test_reader__a_slow_server_is_left_only_if_its_connection_then_close
         pass_ms(SETTLE_MS, 10);
         CU_ASSERT_EQUAL(search.lookouts[0].follower == &servers[first].remote, !has_session);
         trickle(2000);
-        CU_ASSERT_EQUAL(home() == first, has_session);
+        CU_ASSERT_NOT_EQUAL(home(), first);
         CU_ASSERT_EQUAL(servers[first].remote.connections[0].state != DIAL_NONE, has_session);
     }
 }
@@ -476,7 +476,7 @@ int main(int argc, char **argv)
         TEST(test_reader__a_server_whose_answers_wait_for_their_turn_is_kept),
         TEST(test_reader__a_slow_server_is_left_but_only_once_a_minute),
         TEST(test_reader__a_slow_server_is_kept_if_the_others_seem_far),
-        TEST(test_reader__a_slow_server_is_left_only_if_its_connection_then_closes),
+        TEST(test_reader__a_slow_server_is_left_and_only_a_session_keeps_its_connection),
         TEST(test_reader__a_pause_of_the_client_is_no_silence),
         TEST(test_reader__a_server_out_of_touch_is_left_until_it_is_back),
         TEST(test_reader__without_any_leader_the_client_stays),
