@@ -305,7 +305,8 @@ static int64_t review_due_ns(const struct stale_reader *reader)
 static void judge_trial(struct stale_reader *reader)
 {
     const struct read_link tried = reader->trial;
-    if (tried.doubt_ns == 0 && beats_home(tried.server, tried.trip_ns)) {
+    bool is_fit = tried.doubt_ns == 0 || reader->home.is_slow; /* an election may be under way */
+    if (is_fit && beats_home(tried.server, tried.trip_ns)) {
         reader->trial = reader->home;
         reader->home = tried;
         reader->review_ns = tried.server->search->now_ns;

@@ -433,6 +433,17 @@ static void test_reader__a_slow_server_is_left_but_only_once_a_minute(void)
     }
 }
 
+static void test_reader__a_slow_server_is_left_also_during_an_election(void)
+{
+    begin(1, ALL);
+    pass_ms(SETTLE_MS, 100);
+    int first = home();
+    for (int i = 0; i < SERVERS; i++)
+        servers[i].is_adrift = true;
+    trickle(READER_SLOW_MS + 50);
+    CU_ASSERT_NOT_EQUAL(home(), first);
+}
+
 static void test_reader__a_slow_server_is_kept_if_the_others_seem_far(void)
 {
     begin(1, ALL);
@@ -475,6 +486,7 @@ int main(int argc, char **argv)
         TEST(test_reader__a_pause_before_a_queued_reply_may_last_longer),
         TEST(test_reader__a_server_whose_answers_wait_for_their_turn_is_kept),
         TEST(test_reader__a_slow_server_is_left_but_only_once_a_minute),
+        TEST(test_reader__a_slow_server_is_left_also_during_an_election),
         TEST(test_reader__a_slow_server_is_kept_if_the_others_seem_far),
         TEST(test_reader__a_slow_server_is_left_and_only_a_session_keeps_its_connection),
         TEST(test_reader__a_pause_of_the_client_is_no_silence),
