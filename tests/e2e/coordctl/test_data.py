@@ -101,7 +101,7 @@ class Transfer(Case):
         put(nodes)
         self.assertTrue(exported("/wide") == nodes)
         self.assertEqual(len(own.ok("find", "/wide").split()), len(nodes))
-        self.assertEqual(len(own.json("history", "-r", "/wide")["events"]), len(nodes))
+        self.assertEqual(len(own.json("history", "--events", "-r", "/wide")["events"]), len(nodes))
         self.refused(1, "the limit is 64 nodes and 2097152 bytes", "mv", "/wide/7", "/narrow")
 
     def test_nodes_below_ls_are_not_taken_for_a_cell_name(self) -> None:
