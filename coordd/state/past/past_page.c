@@ -10,6 +10,7 @@
 #include "coordd/state/node.h"
 #include "coordd/state/past/then.h"
 #include "coordd/state/path.h"
+#include "libcoord/base/check.h"
 
 enum { NAMED_BYTES_MAX = 100 }; /* a refusal names paths until it is this long, and counts others */
 
@@ -155,6 +156,7 @@ static void show(struct walk *w, const struct place *p, bool with_children)
             judge_absence(w, p->path);
         return;
     }
+    CHECK(then.source != NULL || p->node != NULL);
     bool is_hidden = then.source != NULL && !past_read_then(w->r, then.source); /* HI9 */
     if (is_hidden && p->node == NULL) {
         w->page->withheld_count++;

@@ -54,6 +54,7 @@ static bool is_timed(const struct read_link *l)
 
 static void ask_echo(struct read_link *l)
 {
+    CHECK(l->server != NULL);
     l->echo_ns = l->server->search->now_ns;
     if (l->owed_count == 0)
         l->quiet_ns = l->echo_ns;
@@ -129,6 +130,7 @@ static void watch_silence(struct client_search *s, struct read_link *l)
 {
     if (silence_due_ns(l) > s->now_ns)
         return;
+    CHECK(l->server != NULL);
     if (!is_nudged(l)) {
         l->nudged_ns = s->now_ns;
         (void)search_order(l->server, SEARCH_NUDGE);

@@ -183,7 +183,7 @@ static bool take_member(struct reader *r, const char *name, struct answer *a)
     if (ok && strcasecmp(name, "more") == 0 && cJSON_IsTrue(value))
         ok = problem_set(r->why, "has only some of the keys; run etcdctl without --limit");
     a->is_etcd |= strcasecmp(name, "header") == 0;
-    if (strcasecmp(name, "count") == 0 && is_nonzero(value))
+    if (ok && strcasecmp(name, "count") == 0 && is_nonzero(value))
         a->count = cJSON_IsString(value) ? strtod(value->valuestring, NULL) : value->valuedouble;
     cJSON_Delete(value);
     return ok;
