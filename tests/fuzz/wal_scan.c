@@ -35,8 +35,10 @@ static int memory_read(sqlite3_file *file, void *out, int amount, sqlite3_int64 
     const struct memory_file *m = (const struct memory_file *)file;
     sqlite3_int64 there = offset < m->size ? m->size - offset : 0;
 
+    DEMAND(amount >= 0);
     memset(out, 0, (size_t)amount);
-    memcpy(out, m->bytes + (there > 0 ? offset : 0), (size_t)(there < amount ? there : amount));
+    if (there > 0)
+        memcpy(out, m->bytes + offset, (size_t)(there < amount ? there : amount));
     return there < amount ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
 }
 
