@@ -140,7 +140,7 @@ struct turns {
     int64_t late_ns;           /* when a turn that was not paused last ended late; or 0 */
     int64_t jammed_ns;         /* when a look last found a jam; or 0 */
     struct line_evidence line;
-    int64_t times_at_ns;    /* when young turns are next timed; 0 if all have been seen to end */
+    int64_t times_at_ns;    /* when young turns are next timed; 0 if all are ended or old */
     bool is_probing;        /* only shared turns have begun, and none has ended */
     uint64_t largest_bytes; /* the size of the largest turn at the last look */
     uint32_t count_max;
