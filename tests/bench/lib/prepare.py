@@ -46,7 +46,7 @@ def last_release() -> str:
     """Builds it from the repository's history. Returns the folder of its programs."""
     sys.path.append(os.path.join(ROOT, "tests/e2e/support"))
     import release
-    last = release.ALL[-1]
+    last = release.LAST
     if last.missing():
         raise RuntimeError(f"{last.missing()}; use --release-bin, or leave it out of --against")
     say(f"building release {last.version}")

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Makes blocks/VERSION.tar.xz: a killed Byzantine cell of the last release, with many blocks after its checkpoint.
+"""Makes blocks/VERSION.tar.xz: a killed Byzantine cell of the release that is being cut, with many blocks after its checkpoint.
 Such a cell applies a block by the rules of its feature level, so each level needs a log that later releases replay.
 
-    tests/e2e/release/blocks.py"""
+    COORD_BIN=build/release/bin tests/e2e/release/blocks.py"""
 
 import contextlib
 import json
@@ -29,6 +29,9 @@ lock --wait 20s --keep 1h /pool
 quota set /app nodes=100 lists=2
 acl set / known=admin
 rm -r /made
+put /undone first
+put /undone second
+forget /undone
 """
 
 
@@ -42,12 +45,12 @@ def positions(own: cell.Cell) -> list[list[object]]:
     return [[member["applied"], member["state_hash"]] for member in status["members"]]
 
 
-def store(old: release.Release, folder: str) -> None:
+def store(new: release.Release, folder: str) -> None:
     with (
         byzantine.Byzantine({}, ("--checkpoint-slots", "30"), port=release.STORED_PORTS["byzantine"].start) as own,
         contextlib.ExitStack() as clients,
     ):
-        cell.until(lambda: own.json("status")["level"] == old.level, 20, "the five have met")
+        cell.until(lambda: own.json("status")["level"] == new.level, 20, "the five have met")
         make.fill(own)
         own.wait_agree()
         own.kill_all()
@@ -57,9 +60,11 @@ def store(old: release.Release, folder: str) -> None:
             clients.enter_context(own.begin("lock", "--ttl", "60s", *words)).line()
             for words in (["/held"], ["--limit", "1", "/pool"])
         ]
-        for line in COMMANDS.format(coordctl=old.coordctl).strip().splitlines():
+        for line in COMMANDS.format(coordctl=cell.COORDCTL).strip().splitlines():
             own.ok(*line.split())
-        told = {"held": held, **kinds.read_cell(own)}
+        if own.ctl("create", "/undone", "again").returncode != 1:  # the log has its refusal too
+            sys.exit("a node was created twice")
+        told: dict[str, object] = {"held": held, **kinds.read_all(own)}
         own.wait_agree()
         told["positions"] = positions(own)
         own.kill_all()
@@ -68,11 +73,10 @@ def store(old: release.Release, folder: str) -> None:
 
 
 def main() -> None:
-    old = release.LAST
-    old.build()
-    with make.programs_of(old), tempfile.TemporaryDirectory() as top:
-        store(old, top + "/byzantine")
-        with tarfile.open(archive(old), "x:xz") as file:
+    new = release.being_cut(cell.COORDD)
+    with make.lasting(), tempfile.TemporaryDirectory() as top:
+        store(new, top + "/byzantine")
+        with tarfile.open(archive(new), "x:xz") as file:
             file.add(top + "/byzantine", "byzantine")
 
 

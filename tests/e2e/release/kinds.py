@@ -8,7 +8,7 @@ import shutil
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
-from support import cell, jute, machines, memory_cell, realm, relays, release
+from support import cell, jute, machines, memory_cell, past, realm, relays, release
 
 ANNS = [(jute.ALL, "sasl", "ann")]
 
@@ -63,6 +63,10 @@ def read_cell(own):
     sequencer = own.ok("lock", "/locks/often", "--", "printenv", "COORD_LOCK_SEQUENCER")
     return {"data": [own.ok("export", path) for path in ("/app", "/queue", "/many")],
             "token": int(sequencer.split(":")[3])}
+
+
+def read_all(own: cell.Cell) -> dict[str, object]:
+    return {**read_cell(own), "past": past.of_stored(own)}
 
 
 def store(folder, told, **stopped):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes VERSION.tar.xz with the programs of the last release. It runs once for each release: what a
+"""Makes VERSION.tar.xz with the programs of the release that is being cut. It runs once for each release: what a
 release left behind stays what it is.
 
     format-N/    members that died while clients had locks, sessions and ephemeral nodes, and in
@@ -13,7 +13,7 @@ release left behind stays what it is.
 
 records.py stores what the release's gateway and scheduled jobs wrote, and blocks.py the logs of its Byzantine cells.
 
-    tests/e2e/release/make.py"""
+    COORD_BIN=build/release/bin tests/e2e/release/make.py"""
 
 import contextlib
 import json
@@ -26,7 +26,7 @@ from collections.abc import Iterator
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-from support import byzantine, cell, memory_cell, relays, release, secure
+from support import byzantine, cell, memory_cell, past, relays, release, secure
 import kinds
 
 OPTIONS = ("--lease-ms", "5000", "--wal-mib", "1", "--reserve-mib", "0", "--checkpoint-slots", "30",
@@ -40,6 +40,7 @@ CONTENTS = ("/app/config", "/app/bytes", "/app/größe", "/app/again", "/app/wor
 
 def fill(own):
     """What a user may have there, some of it in the saved state and some in the log alone."""
+    own.ok("history-limit", "3650d")  # the longest, so that later tests still find this history
     own.ok("put", "--parents", "/app/config", "colour=blue")
     for colour in ("red", "green"):
         own.ok("put", "/app/config", "colour=" + colour)
@@ -49,6 +50,10 @@ def fill(own):
     own.ok("put", "/app/again", "first")
     own.ok("rm", "/app/again")
     own.ok("put", "/app/again", "second")
+    own.ok("put", "/app/secret", "leaked")
+    own.ok("put", "/app/secret", "replaced")
+    own.ok("forget", "/app/secret")
+    own.ok("lock", "/locks/once", "--", "true")
     for number in range(5):
         own.ok("create", "--sequential", "--parents", "/queue/job-", str(number))
         own.ok("lock", "/locks/often", "--", "true")
@@ -94,6 +99,7 @@ def crash(own: secure.Secured, folder: str) -> None:
     told["nodes"] = told["nodes"]["entries"]
     told["contents"] = {path: own.ok("get", path, "-o", "raw") for path in CONTENTS}
     told |= {name: own.json(name, "ls") for name in ("acl", "quota", "member")}
+    told["past"] = past.of_stored(own)
     own.ok("backup", os.path.join(folder, "../cell.backup"))
     own.ok("export", "/app", os.path.join(folder, "../app.jsonl"))
     shutil.copytree(own.certs.dir, os.path.join(folder, "../certs"))
@@ -122,7 +128,7 @@ def make_several(folder: str) -> None:
         with relays.serving(own["blue"]) as (relay,), kinds.kazoo(relay) as client:
             kinds.plant_tree(client)
             told = {"tree": kinds.read_tree(client)}
-        told |= {part.name: kinds.read_cell(part) for part in own}
+        told |= {part.name: kinds.read_all(part) for part in own}
         own.first.kill_all()
         kinds.store(folder, told, **{part.name: part for part in own})
 
@@ -130,7 +136,7 @@ def make_several(folder: str) -> None:
 def make_memory(folder: str) -> None:
     with memory_cell.MemoryCell(1) as own:
         fill(own)
-        kinds.store(folder, kinds.read_cell(own))
+        kinds.store(folder, kinds.read_all(own))
         own.kill_all()
         own.options += ("--backup-dir", folder, "--backup-every", "1s")
         own.start()
@@ -141,7 +147,7 @@ def make_byzantine(folder: str) -> None:
     with byzantine.Byzantine(port=release.STORED_PORTS["byzantine"].start) as own:
         fill(own)
         with own.begin("lock", "--ttl", "60s", "/held") as holder, contextlib.ExitStack() as clients:
-            told = {"held": holder.line(), **kinds.read_cell(own)}
+            told: dict[str, object] = {"held": holder.line(), **kinds.read_all(own)}
             told["claims"] = kinds.claim(own, clients)
             own.ok("backup", own.top + "/cell.backup")
             own.kill_all()
@@ -156,7 +162,7 @@ def make_seats(folder: str) -> None:
         own.reboot(own.server(2))
         with kinds.sasl_client(own, "ann") as ann:
             ann.create("/anns", b"hers", kinds.ANNS)
-        told = {"claims": kinds.claim(own, clients), "seats": list(own.wait_seated().items()), **kinds.read_cell(own)}
+        told: dict[str, object] = {"claims": kinds.claim(own, clients), "seats": list(own.wait_seated().items()), **kinds.read_all(own)}
         own.wait_agree()
         own.kill_all()
         kinds.store(folder, told, members=own)
@@ -170,7 +176,7 @@ def make_setup(folder: str) -> None:
         own.ok(member, "found", "--no-wait", "--deadline", "20s")
         own.ok(member, "acl", "set", "/", "admin=admin")
         fill(own)
-        told = {"seats": list(own.wait_seated().items()), **kinds.read_cell(own)}
+        told: dict[str, object] = {"seats": list(own.wait_seated().items()), **kinds.read_all(own)}
         own.wait_agree()
         own.kill_all()
         kinds.store(folder, told, members=own)
@@ -178,13 +184,9 @@ def make_setup(folder: str) -> None:
 
 
 @contextlib.contextmanager
-def programs_of(old: release.Release) -> Iterator[None]:
-    """Makes the fixtures run that release's programs. Their certificates do not expire, and their directories can be copied."""
-    if cell.BIN != old.bin:
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "COORD_BIN": old.bin})
+def lasting() -> Iterator[None]:
+    """Within it, certificates do not expire, and directories can be copied."""
     with tempfile.TemporaryDirectory() as tools:
-        cell.WRITER = tools + "/writer"
-        old.compile_c(old.source("tests/e2e/**/writer.c"), cell.WRITER)
         cell.run(["cc", "-shared", "-fPIC", HERE + "/wide_dates.c", HERE + "/no_birth_times.c",
                   "-o", tools + "/dates.so"], check=True)
         os.environ["LD_PRELOAD"] = tools + "/dates.so"
@@ -192,16 +194,15 @@ def programs_of(old: release.Release) -> Iterator[None]:
 
 
 def main() -> None:
-    old = release.LAST
-    old.build()
-    with programs_of(old), tempfile.TemporaryDirectory() as top:
-        make(old.level, f"{top}/format-{old.level}")
+    new = release.being_cut(cell.COORDD)
+    with lasting(), tempfile.TemporaryDirectory() as top:
+        make(new.level, f"{top}/format-{new.level}")
         make_several(top + "/several")
         make_memory(top + "/memory")
         make_byzantine(top + "/byzantine")
         make_seats(top + "/seats")
         make_setup(top + "/setup")
-        with tarfile.open(old.stored, "x:xz") as archive:
+        with tarfile.open(new.stored, "x:xz") as archive:
             for name in sorted(os.listdir(top)):
                 archive.add(os.path.join(top, name), name)
 

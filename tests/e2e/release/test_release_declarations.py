@@ -181,7 +181,7 @@ class Declarations(unittest.TestCase):
 
     @cell.full_only  # it builds the state machine of the last release
     def test_the_recorded_state_hashes_are_those_of_the_released_code(self):
-        self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_release(), "run tests/e2e/release/hashes.py")
+        self.assertEqual(hashes.RECORDED.read_text(encoding="ascii"), hashes.of_the_releases(), "run tests/e2e/release/hashes.py")
 
     def test_build_presets(self):
         self.compare(presets)

@@ -60,3 +60,14 @@ def run_line(line: str, environment: Mapping[str, str]) -> str:
     done = cell.run(["sh", "-c", line], 60, env={**environment, "PATH": f"{cell.BIN}:{os.environ['PATH']}"})
     assert done.returncode == 0, f"{line}: {done.stderr}"
     return str(done.stdout)
+
+
+def of_stored(own: cell.Cell) -> dict[str, object]:
+    """What the history says of the changes that tests/e2e/release/make.py has made."""
+    changes = own.json("history", "-r", "/app")["events"]
+    deletion = next(change["revision"] for change in changes if change["event"] == "deleted")
+    return {
+        "changes": changes,
+        "holders": own.json("history", "/locks/once")["holders"],
+        "deleted": own.ok("get", "/app/again", "--before", str(deletion)),
+    }

@@ -9,6 +9,7 @@ import fcntl
 import glob
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -24,7 +25,7 @@ ROOT = os.environ.get("COORD_TEST_REPOSITORY") or os.path.dirname(os.path.dirnam
 STORED_PORTS = {1: range(9471, 9474), 2: range(9474, 9475), 3: range(9475, 9478), 4: range(9478, 9481),
                 "several": range(9481, 9484), "byzantine": range(9484, 9489), 5: range(9489, 9492),
                 "seats": range(9492, 9495), 6: range(9495, 9498), "setup": range(9498, 9501),
-                "gateway": range(9501, 9502), 7: range(9502, 9505)}
+                "gateway": range(9501, 9502), 7: range(9502, 9505), 8: range(9505, 9508)}
 COMMITS = dict(line.split() for line in pathlib.Path(ROOT, "tools/release/releases.txt").read_text("ascii").splitlines()
                if line and not line.startswith("#"))
 OTHER_GIT = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"  # as a hook of git has them
@@ -46,7 +47,6 @@ def _git(*arguments, **options):
 class Release:
     def __init__(self, version: str, formats: tuple[int, ...]) -> None:
         self.version = version
-        self.commit = [commit for number, commit in COMMITS.items() if number.startswith(version + ".")][-1]  # with its last patch
         self.formats = formats  # the feature levels that it added, or else its highest
         self.level = formats[-1]
         self.stored = os.path.join(E2E, "release", version + ".tar.xz")  # see release/make.py
@@ -58,6 +58,11 @@ class Release:
         self.coordctl = os.path.join(self.bin, "coordctl")
         self._fetched = os.path.join(self.tree, "fetched")  # there once all sources are
         self._built = os.path.join(self.tree, "built")  # there once all of it is
+
+    @property
+    def commit(self) -> str:
+        """That of its last patch. A release that is being cut has none yet."""
+        return [commit for number, commit in COMMITS.items() if number.startswith(self.version + ".")][-1]
 
     def missing(self) -> str:
         """Why the programs cannot be had here; "" if they can. In CI, a lack of history ends the test program."""
@@ -157,8 +162,17 @@ V0_10 = Release("0.10", formats=(6,))
 V0_11 = Release("0.11", formats=(6,))
 V0_12 = Release("0.12", formats=(6,))
 V0_13 = Release("0.13", formats=(7,))
-ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12, V0_13)
-LAST = ALL[-1]
+V0_14 = Release("0.14", formats=(8,))
+ALL = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10, V0_11, V0_12, V0_13, V0_14)
+LAST = V0_13  # the last one before this tree
+
+
+def being_cut(coordd: str) -> Release:
+    """Returns the release that this program is. A script that stores a release's data refuses any other program."""
+    said = subprocess.run([coordd, "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    if not re.search(rf"\b{re.escape(ALL[-1].version)}\.0(?!\S)", said):
+        sys.exit(f"{coordd} is not release {ALL[-1].version}.0; follow \"Cutting a release\" in docs/internals/releasing.md")
+    return ALL[-1]
 
 
 def main() -> None:
