@@ -72,6 +72,18 @@ class Register(health.Case):
         (self.folder / "go").touch()
         self.assertEqual((running.wait(), self.lines("said")), (143, ["term"]))
 
+    def test_a_daemon_that_leaves_the_group_during_the_stop_is_not_awaited(self):
+        daemon = "echo $$ >pid; until [ -e go ]; do sleep 0.05; done; exec setsid sleep 1000 >/dev/null 2>&1"
+        script = """trap 'sh -c "$0" & exit 7' TERM; echo >up; while :; do sleep 0.05; done"""
+        running = self.registered("--drain", "0s", "--", "sh", "-c", script, daemon)
+        self.lines("up")
+        running.signal(signal.SIGTERM)
+        (pid,) = map(int, self.lines("pid"))
+        self.addCleanup(os.kill, pid, signal.SIGKILL)
+        cell.stays(lambda: running.process.poll() is None, 0.5, "coordctl waits")
+        (self.folder / "go").touch()
+        self.assertEqual((running.wait(), cell.is_alive(pid)), (7, True))
+
     def test_a_background_process_that_ignores_int_gets_term(self):
         running = self.registered("--drain", "0s", "--", "sh", "-c", "sleep 1000 & echo $! >pid; wait")
         (pid,) = self.lines("pid")
