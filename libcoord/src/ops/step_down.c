@@ -68,12 +68,13 @@ static coord_error try_again(struct call *c)
 }
 
 /* Returns whether to stop at a refusal with CAUSE_SUCCESSOR: after too many tries, or just before
- * the deadline. The caller then gets the leader's reason rather than a timeout. */
+ * the deadline. The caller then gets the leader's reason rather than a timeout. A refusal without
+ * a number counts too if the caller has named the successor. */
 static bool refuses_heir_for_good(struct call *c, const Coord__V1__Answer *refusal)
 {
     enum { LAST_TRY_MS = 4 * LEADER_PAUSE_MS };
     struct hand_over *h = c->state;
-    return answer_cause(refusal) == CAUSE_SUCCESSOR &&
+    return (answer_cause(refusal) & (CAUSE_SUCCESSOR | (h->to != 0 ? CAUSE_UNSAID : 0))) != 0 &&
            (++h->heir_tries_count >= HEIR_TRIES_MAX ||
             unary_wait_ms(c->deadline_ns, LAST_TRY_MS) < LAST_TRY_MS);
 }

@@ -3,6 +3,7 @@
 
 import contextlib
 import functools
+import json
 import pathlib
 import unittest
 
@@ -35,6 +36,16 @@ class BesideOldServers(unittest.TestCase):
         misspelt = own.ctl("--cell", "misspelt", "get", "/key")
         self.assertEqual(misspelt.returncode, 2)
         self.assertIn('unknown cell "misspelt"', misspelt.stderr)
+
+    def test_a_step_down_to_a_dead_member_is_refused_with_the_leaders_reason(self):
+        own = self.enterContext(cell.Cell(3, program=OLD.coordd, options=cell.STEADY))
+        leader = own.json("status")["leader"]
+        dead = own.server(leader % 3 + 1)
+        dead.stop()
+        cell.until(lambda: not own.listed()[dead.id]["ready"], 20, "the leader knows")
+        done = own.ctl("step-down", "--json", "--to", str(dead.id))
+        self.assertEqual((done.returncode, json.loads(done.stdout)), (1, {"before": leader, "leader": leader}))
+        self.assertIn(f"member {dead.id} cannot take over", done.stderr)
 
     def test_a_restore_is_refused_beside_a_server_whose_cells_are_all_stopped(self):
         own = self.enterContext(contextlib.closing(machines.Machines("ab", 2)))

@@ -89,11 +89,10 @@ static int force_step_down(struct cell *cell, const struct arguments *a)
     if (code != EXIT_DONE)
         return code;
     coord_error error = hand_over(cell, a, &before, &now);
-    bool has_no_successor =
-        error == COORD_ERR_UNAVAILABLE && (detail_cause() & CAUSE_SUCCESSOR) != 0;
-    if (has_no_successor && option_number(a, &option_to) != 0)
-        text_message("step-down: --%s", coord_error_detail());
-    else if (has_no_successor)
+    unsigned cause = error == COORD_ERR_UNAVAILABLE ? detail_cause() : 0;
+    if ((cause & (CAUSE_SUCCESSOR | CAUSE_UNSAID)) != 0 && option_number(a, &option_to) != 0)
+        text_message("step-down: %s%s", cause == CAUSE_UNSAID ? "" : "--", coord_error_detail());
+    else if ((cause & CAUSE_SUCCESSOR) != 0)
         text_message("step-down:%s", coord_error_detail() + strlen("to:"));
     else if (error != COORD_OK)
         return cell_refused(cell, "step-down", error);
