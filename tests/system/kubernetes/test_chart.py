@@ -244,7 +244,7 @@ class Plays(unittest.TestCase):
             must([release.LAST.coordd, "init", "--dir", data := pod.volumes["data"] / "data", "--id", int(pod.name[-1]) + 1,
                   "--cell", cell.CELL_ID, "--members", members, "--no-wait"])
             must(["chown", "-R", "%d:%d" % pod.user, data])
-            return [*pod.container["command"][:4], "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
+            return [*pod.container["command"][:4], "--tls", "off", "--listen", "0.0.0.0:7400", "--metrics-listen", "0.0.0.0:7480"]
         self.add_image(release.LAST)
         self.node.command_of = command_of
         self.sh(f"helm install coord {CHART} {OPEN} --set image.repository={IMAGE},image.tag={release.LAST.version}.0,cell={cell.CELL_ID} --wait")
