@@ -96,7 +96,7 @@ static uint64_t random_session(const struct draw *d, bool zookeeper)
     return found;
 }
 
-static struct holder random_holder(const struct draw *d, bool kept)
+static struct holder random_claim(const struct draw *d, bool kept, bool only_revoked)
 {
     Coord__V1__Read read = COORD__V1__READ__INIT;
     struct holder found = {.path = (char *)"/a", .sequencer = (char *)""};
@@ -113,7 +113,8 @@ static struct holder random_holder(const struct draw *d, bool kept)
         const Coord__V1__LockState *lock = answer->locks->locks[i];
         for (size_t j = 0; j < lock->n_holders; j++) {
             const Coord__V1__LockClaim *claim = lock->holders[j];
-            if ((claim->kept != NULL) != kept || below(d, ++count) != 0)
+            if ((claim->kept != NULL) != kept || (only_revoked && !claim->revoking) ||
+                below(d, ++count) != 0)
                 continue;
             found = (struct holder){joined(d, lock->path, ""),
                                     joined(d, kept ? claim->kept->sequencer : lock->sequencer, ""),
@@ -123,6 +124,11 @@ static struct holder random_holder(const struct draw *d, bool kept)
     coord__v1__answer__free_unpacked(answer, NULL);
     buffer_release(&packed);
     return found;
+}
+
+static struct holder random_holder(const struct draw *d, bool kept)
+{
+    return random_claim(d, kept, false);
 }
 
 /* ---- sessions and members ---- */
@@ -177,6 +183,7 @@ static void draw_acl(const struct draw *d)
     Coord__V1__Acl *m = OP(d, SET_ACL, acl);
     m->path = ONE_OF(d, tops);
     m->revision = chance(d, 10) ? 1 + below(d, 50) : 0;
+    m->only_if_none = d->level >= 8 && m->revision == 0 && chance(d, 30);
     m->entries = take(d, COUNT(patterns) * sizeof(Coord__V1__AclEntry *));
     for (size_t i = chance(d, 40) ? COUNT(patterns) : 0; i < COUNT(patterns); i++) {
         if (chance(d, 40))
@@ -339,6 +346,72 @@ static void draw_reap(const struct draw *d)
     m->path = joined(d, root, ONE_OF(d, znodes));
 }
 
+/* ---- level 8 ---- */
+
+static void draw_acknowledge_revoked(const struct draw *d)
+{
+    Coord__V1__AcknowledgeRevoked *m = OP(d, ACKNOWLEDGE_REVOKED, acknowledge_revoked);
+    struct holder holder = random_claim(d, false, chance(d, 90));
+    m->handle = holder.handle;
+    m->generation = holder.generation;
+    sign(d, holder.session);
+}
+
+static void draw_expire_revoked(const struct draw *d)
+{
+    Coord__V1__ExpireRevoked *m = OP(d, EXPIRE_REVOKED, expire_revoked);
+    struct holder holder = random_claim(d, false, true);
+    m->session = holder.session;
+    m->handle = holder.handle;
+    m->generation = holder.generation;
+    m->ballot = state_leader_ballot(d->state) - chance(d, 10);
+}
+
+static void draw_set_history(const struct draw *d)
+{
+    Coord__V1__SetHistory *m = OP(d, SET_HISTORY, set_history);
+    if (chance(d, 50)) {
+        m->new_days_case = COORD__V1__SET_HISTORY__NEW_DAYS_DAYS;
+        m->days = 1 + below(d, 3);
+    } else {
+        m->new_bytes_case = COORD__V1__SET_HISTORY__NEW_BYTES_BYTES;
+        m->bytes = below(d, 8) * COMMANDS_HISTORY_BYTES / 2;
+    }
+}
+
+static void draw_forget(const struct draw *d)
+{
+    Coord__V1__Forget *m = OP(d, FORGET, forget);
+    m->path = ONE_OF(d, tops);
+    m->subtree = chance(d, 50);
+}
+
+/* So many writes of the oldest session make it and its node busy. */
+static void draw_frequent_write(const struct draw *d)
+{
+    struct state_session oldest = {.session = 0};
+    Coord__V1__Put *m = OP(d, PUT, put);
+    m->path = (char *)"/";
+    m->content = random_bytes(d, (size_t)below(d, 10));
+    if (state_session_next(d->state, 0, &oldest) && !oldest.zookeeper)
+        sign(d, oldest.session);
+}
+
+static void draw_of_level_8(const struct draw *d)
+{
+    uint64_t dice = below(d, 100);
+    if (dice < 12)
+        draw_acknowledge_revoked(d);
+    else if (dice < 22)
+        draw_expire_revoked(d);
+    else if (dice < 23)
+        draw_set_history(d);
+    else if (dice < 26)
+        draw_forget(d);
+    else
+        draw_frequent_write(d);
+}
+
 /* ---- the commands of script.h ---- */
 
 /* A random path seldom has a lock or is in a tree, but stored answers describe such nodes too. */
@@ -387,7 +460,10 @@ Coord__V1__Command *command_at_random(struct script *s, const struct state *stat
 
     for (; i < COUNT(others) && dice >= others[i].per_mille; i++)
         dice -= others[i].per_mille;
-    if (i < COUNT(others)) {
+    if (level >= 8 && chance(&d, 25)) { /* lower levels must keep their random numbers */
+        d.command = NEW(&d, command);
+        draw_of_level_8(&d);
+    } else if (i < COUNT(others)) {
         d.command = NEW(&d, command);
         others[i].draw(&d);
     } else {

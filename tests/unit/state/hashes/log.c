@@ -23,7 +23,7 @@ static bool fit_to_level(Coord__V1__Command *c, uint32_t level)
     Coord__V1__Command__OpCase op = c->op_case;
     if (!command_is_known(c) || command_traits(c)->level > level)
         return false;
-    if (c->level > level)
+    if (c->level > level || (level >= 8 && command_traits(c)->stamped_from != NOT_STAMPED))
         c->level = level;
     if (level >= 4 &&
         (op == COORD__V1__COMMAND__OP_OPEN_SESSION || op == COORD__V1__COMMAND__OP_KEEP ||
@@ -67,6 +67,29 @@ static void count_successes(struct log_run *run, const struct state_output *out,
             !result->is_void && result->error == ZK_OK;
 }
 
+/* From level 8 on, a batch starts the history, and says whether the disks are full. The history's
+ * rules also need pauses of minutes and of days. */
+static struct buffer batch_with_history(struct script *s, Coord__V1__Command **commands,
+                                        size_t count)
+{
+    enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
+    Coord__V1__Batch batch = COORD__V1__BATCH__INIT;
+    struct buffer packed = BUFFER_INIT;
+
+    if (prng_chance(&s->prng, 1, 200)) {
+        uint64_t most_ms = prng_chance(&s->prng, 1, 5) ? 2 * DAY_MS : 20 * MINUTE_MS;
+        s->time_ms += prng_below(&s->prng, most_ms);
+    }
+    batch.time_ms = s->time_ms;
+    batch.commands = commands;
+    batch.n_commands = count;
+    batch.history_bytes = prng_chance(&s->prng, 1, 20) ? COMMANDS_HISTORY_BYTES : 0;
+    batch.short_of_space = prng_chance(&s->prng, 1, 300);
+    coord__v1__batch__pack(&batch,
+                           buffer_extend(&packed, coord__v1__batch__get_packed_size(&batch)));
+    return packed;
+}
+
 static void play_batch(struct log_run *run, struct replay *r, struct script *s)
 {
     Coord__V1__Command *commands[SCRIPT_BATCH_MAX];
@@ -80,7 +103,8 @@ static void play_batch(struct log_run *run, struct replay *r, struct script *s)
             commands[count++] = c;
     }
     s->time_ms += prng_below(&s->prng, 50);
-    struct buffer batch = lab_batch(s->time_ms, commands, count);
+    struct buffer batch = run->level >= 8 ? batch_with_history(s, commands, count)
+                                          : lab_batch(s->time_ms, commands, count);
     apply(run, r, ENTRY_BATCH, buffer_slice(&batch));
     buffer_release(&batch);
     script_learn(s, &r->out);
