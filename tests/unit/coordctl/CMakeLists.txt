@@ -13,6 +13,8 @@ target_link_options(coordctl-test_step_down PRIVATE -Wl,--wrap=signals_now_ms
 coord_test(test_mirror LIBS coordctl_parts)
 target_link_options(coordctl-test_mirror PRIVATE -Wl,--wrap=coord_stat_get_async -Wl,--wrap=walk_run
     -Wl,--wrap=coord_history -Wl,--wrap=coord_history_page_free)
+coord_test(test_left_out LIBS coordctl_parts)
+target_link_options(coordctl-test_left_out PRIVATE -Wl,--wrap=fetch_may_serve -Wl,--wrap=walk_run)
 
 # A helper of tests/e2e/schedulers/test_cron_year.py.
 add_executable(cron-calls cron_calls.c)
