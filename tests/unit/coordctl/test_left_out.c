@@ -2,7 +2,6 @@
  * leader is a stand-in, and no other server may be asked. */
 #include <CUnit/CUnit.h>
 
-#include "libcoord/src/ops/fetch.h"
 #include "tests/support/runner.h"
 #include "tools/common/left_out.h"
 #include "tools/common/walk.h"
@@ -11,7 +10,7 @@ enum { NAMED_GENERATION = 10 };
 
 static uint64_t leaders_generation;
 
-__typeof__(fetch_may_serve) __wrap_fetch_may_serve;
+bool __wrap_fetch_may_serve(coord_session *session, size_t values_count);
 __typeof__(walk_run) __wrap_walk_run;
 
 bool __wrap_fetch_may_serve(coord_session *session, size_t values_count)
