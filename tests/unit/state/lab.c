@@ -49,16 +49,21 @@ void lab_release(struct lab *l)
     state_free(l->state);
 }
 
+struct buffer lab_pack(const Coord__V1__Batch *batch)
+{
+    struct buffer packed = BUFFER_INIT;
+    size_t size = coord__v1__batch__get_packed_size(batch);
+    coord__v1__batch__pack(batch, buffer_extend(&packed, size));
+    return packed;
+}
+
 struct buffer lab_batch(uint64_t time_ms, Coord__V1__Command **commands, size_t count)
 {
     Coord__V1__Batch batch = COORD__V1__BATCH__INIT;
-    struct buffer packed = BUFFER_INIT;
     batch.time_ms = time_ms;
     batch.commands = commands;
     batch.n_commands = count;
-    size_t size = coord__v1__batch__get_packed_size(&batch);
-    coord__v1__batch__pack(&batch, buffer_extend(&packed, size));
-    return packed;
+    return lab_pack(&batch);
 }
 
 static Coord__V1__Answer *decode(struct slice encoded)

@@ -39,6 +39,8 @@ void lab_limit_window(struct state *s, uint32_t answers);
 int lab_run(struct lab *l, Coord__V1__Command *c);
 /* Packs a batch, to be released by the caller. */
 struct buffer lab_batch(uint64_t time_ms, Coord__V1__Command **commands, size_t count);
+/* The same for a batch with further fields. */
+struct buffer lab_pack(const Coord__V1__Batch *batch);
 
 /* Opens a session with this number as nonce; its id, or 0 if refused. */
 uint64_t lab_open(struct lab *l, uint64_t nonce);

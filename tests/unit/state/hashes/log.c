@@ -74,7 +74,6 @@ static struct buffer batch_with_history(struct script *s, Coord__V1__Command **c
 {
     enum { MINUTE_MS = 60 * 1000, DAY_MS = 24 * 60 * MINUTE_MS };
     Coord__V1__Batch batch = COORD__V1__BATCH__INIT;
-    struct buffer packed = BUFFER_INIT;
 
     if (prng_chance(&s->prng, 1, 200)) {
         uint64_t most_ms = prng_chance(&s->prng, 1, 5) ? 2 * DAY_MS : 20 * MINUTE_MS;
@@ -85,9 +84,7 @@ static struct buffer batch_with_history(struct script *s, Coord__V1__Command **c
     batch.n_commands = count;
     batch.history_bytes = prng_chance(&s->prng, 1, 20) ? COMMANDS_HISTORY_BYTES : 0;
     batch.short_of_space = prng_chance(&s->prng, 1, 300);
-    coord__v1__batch__pack(&batch,
-                           buffer_extend(&packed, coord__v1__batch__get_packed_size(&batch)));
-    return packed;
+    return lab_pack(&batch);
 }
 
 static void play_batch(struct log_run *run, struct replay *r, struct script *s)
